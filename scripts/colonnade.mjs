@@ -10,8 +10,8 @@ import { fileURLToPath } from 'node:url';
 const bundle = fileURLToPath(new URL('../lib/colonnade.cjs', import.meta.url));
 const isCheckout = existsSync(new URL('./bundle', import.meta.url));
 const isStart = process.argv[2] === 'start';
-const needsNothing = !isCheckout && !isStart && Number.parseInt(process.versions.node, 10) >= 24;
-const { node, program, cache } = needsNothing
+const canRunDirectly = !isCheckout && !isStart && Number.parseInt(process.versions.node, 10) >= 24;
+const { node, program, cache } = canRunDirectly
   ? { node: process.execPath, program: bundle, cache: undefined }
   : await (await import('./bootstrap/bundle.mjs')).ensureBundle();
 

@@ -35,23 +35,23 @@ function findCommand([name, ...rest]: readonly string[]): Command | undefined {
       `The folder has ${await moveToFolder(options, target)} entries. Start crypto-kms with KMS_STATE=folder and KMS_STATE_DIR=${target}`;
   }
   if (name !== 'new' && name !== 'to-stream') return undefined;
-  const known = name === 'new' ? [] : ['--replace', '--new-key'];
-  if (!rest.every((option) => known.includes(option))) return undefined;
-  const how = {
+  const allowedOptions = name === 'new' ? [] : ['--replace', '--new-key'];
+  if (!rest.every((option) => allowedOptions.includes(option))) return undefined;
+  const flags = {
     isNew: name === 'new',
     replace: rest.includes('--replace'),
     newKey: rest.includes('--new-key'),
   };
   return async (options) =>
-    `The stream has ${await moveToStream(options, how)} entries. Start crypto-kms with KMS_STATE=stream`;
+    `The stream has ${await moveToStream(options, flags)} entries. Start crypto-kms with KMS_STATE=stream`;
 }
 
 async function run(command: Command): Promise<void> {
   const config = readKmsConfig(process.env);
-  const say = (fields: object, message: string) =>
+  const log = (fields: object, message: string) =>
     void process.stderr.write(`${message} ${JSON.stringify(fields)}\n`);
   const roots = await loadRootKeys(config);
-  const logger = { info: say, warn: say, error: say };
+  const logger = { info: log, warn: log, error: log };
   const attempt = async (): Promise<void> => {
     await using bus = await connectService('crypto-kms', config, logger);
     process.stdout.write(`${await command(replicaOptionsOf(config, roots, bus))}\n`);

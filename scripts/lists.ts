@@ -6,7 +6,7 @@ import type { Command } from '../packages/cli/src/command.ts';
 import type { Operation } from '../packages/contracts/src/index.ts';
 
 const root = path.dirname(import.meta.dirname);
-const HEAD = '// Written by `npm run generate`.';
+const HEADER = '// Written by `npm run generate`.';
 
 /** The order in which documents list operations and tests run their examples. Any others come after these. */
 const FIRST_OPERATIONS = [
@@ -18,10 +18,10 @@ const FIRST_OPERATIONS = [
 /** Each writer receives the folder of its list. Operations come first, because routes and commands import them. */
 const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
   async 'packages/contracts/src/http/index.generated.ts'(folder) {
-    const files = sourcesIn(folder);
+    const files = listSources(folder);
     const { imports, names } = await findExports(folder, files, (name) => name.endsWith('_OPERATIONS'));
     const ordered = new Set([...FIRST_OPERATIONS.filter((name) => names.includes(name)), ...names]);
-    return textOf([
+    return formatFile([
       ...imports,
       '',
       ...files.map((file) => `export * from './${file}';`),
@@ -39,19 +39,19 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
     const { OPERATIONS }: { OPERATIONS: readonly Operation[] } = await import(
       '../packages/contracts/src/index.ts'
     );
-    const namesOf = (has: (one: Operation) => unknown) =>
-      OPERATIONS.filter(has).map(({ name }) => `  '${name}',`);
-    return textOf([
+    const formatNames = (predicate: (operation: Operation) => unknown) =>
+      OPERATIONS.filter(predicate).map(({ name }) => `  '${name}',`);
+    return formatFile([
       '// Clients read these traits of the operations here, because building the schemas is slow.',
       '',
       '/** The operations whose writes a protection may hold. */',
       'export const REVIEWABLE: ReadonlySet<string> = new Set([',
-      ...namesOf(({ reviewable }) => reviewable),
+      ...formatNames(({ reviewable }) => reviewable),
       ']);',
       '',
       '/** The operations that check references before they write, unless their query has `force`. */',
       'export const FORCEABLE: ReadonlySet<string> = new Set([',
-      ...namesOf(({ query }) => 'shape' in query && Object.hasOwn(query.shape as object, 'force')),
+      ...formatNames(({ query }) => 'shape' in query && Object.hasOwn(query.shape as object, 'force')),
       ']);',
       '',
       '/** For each operation that takes If-Match, the path of the record with that ETag. */',
@@ -61,10 +61,10 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
     ]);
   },
   async 'services/pillar-api/src/routes/index.generated.ts'(folder) {
-    const { imports, names } = await findExports(folder, sourcesIn(folder), (name) =>
+    const { imports, names } = await findExports(folder, listSources(folder), (name) =>
       name.endsWith('Routes'),
     );
-    return textOf([
+    return formatFile([
       "import type { OpenRoute, Route } from '../http/route.ts';",
       "import type { Parts } from './parts.ts';",
       ...imports,
@@ -76,19 +76,19 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
     ]);
   },
   async 'packages/cli/src/commands.generated.ts'(folder) {
-    const files = ['files', 'host', 'policies', 'render', 'resources'].flatMap((below) =>
-      sourcesIn(folder, below),
+    const files = ['files', 'host', 'policies', 'render', 'resources'].flatMap((subfolder) =>
+      listSources(folder, subfolder),
     );
     const rows: string[] = [];
     for (const file of files) {
       for (const [name, value] of Object.entries<unknown>(await import(path.join(folder, file)))) {
         const commands = [value].flat().filter(isCommand);
         if (commands.length === 0) continue;
-        const words = [...new Set(commands.map((one) => `'${one.path[0]}'`))];
-        rows.push(`  [[${words.join(', ')}], async () => (await import('./${file}')).${name}],`);
+        const firstWords = [...new Set(commands.map((command) => `'${command.path[0]}'`))];
+        rows.push(`  [[${firstWords.join(', ')}], async () => (await import('./${file}')).${name}],`);
       }
     }
-    return textOf([
+    return formatFile([
       "import type { Command } from './command.ts';",
       '',
       'type Source = readonly [firstWords: string[], load: () => Promise<Command | readonly Command[]>];',
@@ -107,7 +107,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<string>>> = {
         .map((name) => `    '${name}',`),
       '  ],',
     ]);
-    return textOf(['export const SETTING_NAMES = {', ...lists, '} as const;']);
+    return formatFile(['export const SETTING_NAMES = {', ...lists, '} as const;']);
   },
 };
 
@@ -116,10 +116,10 @@ export const LISTS: Readonly<Record<string, () => Promise<string>>> = Object.fro
   Object.entries(WRITERS).map(([file, write]) => [file, () => write(path.join(root, path.dirname(file)))]),
 );
 
-function sourcesIn(folder: string, below = '.'): string[] {
-  return readdirSync(path.join(folder, below))
+function listSources(folder: string, subfolder = '.'): string[] {
+  return readdirSync(path.join(folder, subfolder))
     .filter((name) => /^[\w-]+\.ts$/u.test(name))
-    .map((name) => path.posix.join(below, name))
+    .map((name) => path.posix.join(subfolder, name))
     .sort();
 }
 
@@ -127,15 +127,15 @@ function sourcesIn(folder: string, below = '.'): string[] {
 async function findExports(
   folder: string,
   files: readonly string[],
-  isWanted: (name: string) => boolean,
+  isMatch: (name: string) => boolean,
 ): Promise<{ imports: string[]; names: string[] }> {
   const imports: string[] = [];
   const names: string[] = [];
   for (const file of files) {
     const exported: Record<string, unknown> = await import(path.join(folder, file));
-    const wanted = Object.keys(exported).filter(isWanted);
-    if (wanted.length > 0) imports.push(`import { ${wanted.join(', ')} } from './${file}';`);
-    names.push(...wanted);
+    const matchingNames = Object.keys(exported).filter(isMatch);
+    if (matchingNames.length > 0) imports.push(`import { ${matchingNames.join(', ')} } from './${file}';`);
+    names.push(...matchingNames);
   }
   return { imports, names };
 }
@@ -144,6 +144,6 @@ function isCommand(value: unknown): value is Command {
   return typeof value === 'object' && value !== null && 'examples' in value && 'run' in value;
 }
 
-function textOf(lines: readonly string[]): string {
-  return `${[HEAD, ...lines].join('\n')}\n`;
+function formatFile(lines: readonly string[]): string {
+  return `${[HEADER, ...lines].join('\n')}\n`;
 }

@@ -75,8 +75,8 @@ function readArguments() {
       },
       allowPositionals: true,
     });
-  } catch (thrown) {
-    process.stderr.write(`${thrown instanceof Error ? thrown.message : String(thrown)}\n`);
+  } catch (error) {
+    process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
     process.exit(2);
   }
 }
@@ -87,7 +87,7 @@ const MIB = 1024 * 1024;
  * Settings that can remove something when they change. The environment variable alone is not enough for such a
  * change: the operator must confirm it with the command-line option, which also sets the value.
  */
-const REMOVING = {
+const DESTRUCTIVE_SETTINGS = {
   replicas: { env: 'NATS_REPLICAS', option: 'replicas' },
   maxEventsBytes: { env: 'EVENTS_MAX_MIB', option: 'events-max-mib' },
   maxServiceEventsBytes: { env: 'SERVICE_EVENTS_MAX_MIB', option: 'service-events-max-mib' },
@@ -95,7 +95,7 @@ const REMOVING = {
   auditWebhook: { env: 'AUDIT_WEBHOOK', option: 'drop-webhook' },
 } as const;
 
-async function makeStreams(): Promise<void> {
+async function provisionStreams(): Promise<void> {
   const settings = {
     url: setting('NATS_URL', plainText, { help: 'nats:// or tls:// address' }),
     nkeySeed: secretSetting('NATS_NKEY_SEED', { help: 'nkey seed or .creds file of the provisioner user' }),
@@ -116,8 +116,8 @@ async function makeStreams(): Promise<void> {
       help: 'copies of each stream',
     }),
   };
-  const config = readConfig(settings, { ...process.env, ...settingsOfOptions() });
-  const say = (fields: object, message: string) =>
+  const config = readConfig(settings, { ...process.env, ...getSettingsFromOptions() });
+  const log = (fields: object, message: string) =>
     void process.stderr.write(`${message} ${JSON.stringify(fields)}\n`);
   await using bus = await connectBus({
     servers: config.url,
@@ -127,7 +127,7 @@ async function makeStreams(): Promise<void> {
     caFile: config.caFile,
     certFile: config.certFile,
     keyFile: config.keyFile,
-    logger: { info: say, warn: (fields, message) => say(fields, `warning: ${message}`), error: say },
+    logger: { info: log, warn: (fields, message) => log(fields, `warning: ${message}`), error: log },
   });
   const plan = await bus.planStreams({
     maxEventsBytes: config.eventsMib && config.eventsMib * MIB,
@@ -140,7 +140,7 @@ async function makeStreams(): Promise<void> {
     replicas: config.replicas,
   });
   for (const { text } of plan.changes) process.stdout.write(`${text}\n`);
-  const missing = missingOptions(plan.changes);
+  const missing = findMissingOptions(plan.changes);
   if (missing.length > 0) {
     throw new ColonnadeError(
       'misconfigured',
@@ -152,18 +152,18 @@ async function makeStreams(): Promise<void> {
   process.stdout.write('streams and consumers are as they should be\n');
 }
 
-function settingsOfOptions(): Record<string, string> {
-  const given = Object.values(REMOVING).flatMap(({ env, option }) => {
+function getSettingsFromOptions(): Record<string, string> {
+  const entries = Object.values(DESTRUCTIVE_SETTINGS).flatMap(({ env, option }) => {
     const value = values[option];
     return value === undefined ? [] : [[env, value === true ? 'false' : value]];
   });
-  return Object.fromEntries(given);
+  return Object.fromEntries(entries);
 }
 
 /** Returns the options that must be added before these changes are allowed. */
-function missingOptions(changes: readonly StreamChange[]): readonly string[] {
+function findMissingOptions(changes: readonly StreamChange[]): readonly string[] {
   const needed = new Set(changes.flatMap(({ removedBy }) => removedBy ?? []));
-  return Object.entries(REMOVING)
+  return Object.entries(DESTRUCTIVE_SETTINGS)
     .filter(([setting, { option }]) => needed.has(setting as keyof StreamSettings) && !values[option])
     .map(([, { env, option }]) =>
       option === 'drop-webhook' ? `--${option}` : `--${option} ${process.env[env]}`,
@@ -178,7 +178,7 @@ function printNatsPermissions(): void {
   process.stdout.write(`${JSON.stringify(Object.fromEntries(users), undefined, 2)}\n`);
 }
 
-function redisPassword(): string {
+function readRedisPassword(): string {
   const file = process.env.REDIS_PASSWORD_FILE;
   if (!file)
     throw new ColonnadeError(
@@ -189,7 +189,7 @@ function redisPassword(): string {
 }
 
 function printAdminAcl(): void {
-  const hash = createHash('sha256').update(redisPassword()).digest('hex');
+  const hash = createHash('sha256').update(readRedisPassword()).digest('hex');
   process.stdout.write(`user colonnade-admin on #${hash} allkeys allchannels +@all\n`);
 }
 
@@ -198,8 +198,8 @@ function printAdminToken(): void {
 }
 
 async function readRootKey(): Promise<Buffer> {
-  const given = await buffer(process.stdin);
-  const key = given.length === 32 ? given : Buffer.from(String(given), 'base64');
+  const input = await buffer(process.stdin);
+  const key = input.length === 32 ? input : Buffer.from(String(input), 'base64');
   if (key.length === 32) return key;
   throw new ColonnadeError(
     'bad_request',
@@ -226,14 +226,14 @@ async function tryIssuers(): Promise<void> {
   if (issuers.length === 0)
     throw new ColonnadeError('bad_request', 'specify the issuer, for example: try-issuer https://id.example');
   for (const issuer of issuers) {
-    const fault = await findIssuerFault(issuer);
-    if (fault !== undefined) throw new ColonnadeError('unavailable', fault);
+    const problem = await findIssuerFault(issuer);
+    if (problem !== undefined) throw new ColonnadeError('unavailable', problem);
     process.stdout.write(`${issuer} works\n`);
   }
 }
 
 function printMergerAcl(): void {
-  const password = redisPassword();
+  const password = readRedisPassword();
   process.stdout.write(`user pillar-merger ${mergerAclRules(password).join(' ')}\n`);
 }
 
@@ -246,7 +246,7 @@ async function printMongoRoles(): Promise<void> {
 }
 
 const commands: Readonly<Record<string, () => Promise<void> | void>> = {
-  streams: makeStreams,
+  streams: provisionStreams,
   'nats-permissions': printNatsPermissions,
   'mongo-roles': printMongoRoles,
   'admin-token': printAdminToken,
@@ -264,8 +264,8 @@ if (values.help || command === undefined) {
 } else {
   Promise.resolve()
     .then(command)
-    .catch((thrown: unknown) => {
-      process.stderr.write(`${thrown instanceof Error ? thrown.message : String(thrown)}\n`);
+    .catch((error: unknown) => {
+      process.stderr.write(`${error instanceof Error ? error.message : String(error)}\n`);
       process.exitCode = 1;
     });
 }

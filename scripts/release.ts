@@ -32,19 +32,19 @@ async function writeFolder(folder: string): Promise<void> {
 
 async function writeArchive(file: string, withRuntimes = false): Promise<void> {
   const { packRelease } = await prepare();
-  const draft = mkdtempSync(path.join(tmpdir(), 'colonnade-release-'));
+  const tempDir = mkdtempSync(path.join(tmpdir(), 'colonnade-release-'));
   try {
     mkdirSync(path.dirname(file), { recursive: true });
-    packRelease(`${file}.partial`, draft);
+    packRelease(`${file}.partial`, tempDir);
     renameSync(`${file}.partial`, file);
   } finally {
-    rmSync(draft, { recursive: true, force: true });
+    rmSync(tempDir, { recursive: true, force: true });
   }
-  const bill = `${file.replace(/\.(?:tar\.gz|tgz)$/u, '')}.cdx.json`;
-  copyFileSync(path.join(root, 'lib', 'bom.cdx.json'), bill);
-  const runtimes = withRuntimes ? await (await import('./bundle/runtimes.ts')).writeRuntimes(bill) : [];
+  const sbomFile = `${file.replace(/\.(?:tar\.gz|tgz)$/u, '')}.cdx.json`;
+  copyFileSync(path.join(root, 'lib', 'bom.cdx.json'), sbomFile);
+  const runtimes = withRuntimes ? await (await import('./bundle/runtimes.ts')).writeRuntimes(sbomFile) : [];
   const { writeChecksums } = await import('../packages/deploy/src/checksums.ts');
-  await writeChecksums(path.dirname(file), [path.basename(file), path.basename(bill), ...runtimes]);
+  await writeChecksums(path.dirname(file), [path.basename(file), path.basename(sbomFile), ...runtimes]);
 }
 
 /** The check is imported on demand, because the container image is built without the tests. */
@@ -83,7 +83,7 @@ try {
     await (folder === undefined ? writeArchive(target, runtimes) : writeFolder(target));
     console.log(target);
   }
-} catch (thrown) {
-  console.error((thrown as Error).message);
+} catch (error) {
+  console.error((error as Error).message);
   process.exitCode = 1;
 }

@@ -20,11 +20,13 @@ export function saltPillarText(): string {
     .map((name) => path.basename(name, '.py'))
     .sort();
   const [handwritten] = readFileSync(file, 'utf8').split(MARKER);
-  const copies = names.map((name) => asString(name, readFileSync(path.join(library, `${name}.py`), 'utf8')));
+  const copies = names.map((name) =>
+    embedModule(name, readFileSync(path.join(library, `${name}.py`), 'utf8')),
+  );
   return [`${handwritten}${MARKER}_COPIES = {"colonnade_salt.lib": ""}\n`, ...copies].join('\n\n');
 }
 
-function asString(name: string, source: string): string {
+function embedModule(name: string, source: string): string {
   if (source.includes(QUOTES))
     throw new Error(
       `lib/${name}.py is copied into a string, so it cannot contain ${QUOTES}: use """ instead`,

@@ -26,10 +26,14 @@ const root = path.dirname(import.meta.dirname);
 type Check = { name: string; run: () => Promise<string[]> | string[] };
 
 const checks: Check[] = [
-  tool('lint and format (biome)', '@biomejs/biome/bin/biome', ['check', '--error-on-warnings', '.']),
-  tool('types (tsc)', 'typescript/bin/tsc', ['-p', '.']),
-  tool('types of the console (tsc)', 'typescript/bin/tsc', ['-p', 'packages/console/app']),
-  tool('unused files, exports and dependencies (knip)', 'knip/bin/knip.js', [
+  createToolCheck('lint and format (biome)', '@biomejs/biome/bin/biome', [
+    'check',
+    '--error-on-warnings',
+    '.',
+  ]),
+  createToolCheck('types (tsc)', 'typescript/bin/tsc', ['-p', '.']),
+  createToolCheck('types of the console (tsc)', 'typescript/bin/tsc', ['-p', 'packages/console/app']),
+  createToolCheck('unused files, exports and dependencies (knip)', 'knip/bin/knip.js', [
     '--no-progress',
     '--no-config-hints',
   ]),
@@ -56,7 +60,7 @@ const checks: Check[] = [
 ];
 
 /** Runs a workspace tool with this Node.js. If the tool fails, its output is the problem report. */
-function tool(name: string, script: string, args: readonly string[]): Check {
+function createToolCheck(name: string, script: string, args: readonly string[]): Check {
   const run = () => {
     const file = path.join(root, 'node_modules', script);
     const { status, stdout, stderr, error } = spawnSync(process.execPath, [file, ...args], {
@@ -70,16 +74,18 @@ function tool(name: string, script: string, args: readonly string[]): Check {
   return { name, run };
 }
 
-let failed = 0;
+let failedCount = 0;
 for (const { name, run } of checks) {
   const start = Date.now();
-  const faults = await run();
+  const problems = await run();
   const seconds = ((Date.now() - start) / 1000).toFixed(1);
-  console.log(`${faults.length === 0 ? 'ok  ' : 'FAIL'} ${name} (${seconds} s)`);
-  for (const fault of faults) console.log(fault.replace(/^/gm, '  '));
-  failed += faults.length === 0 ? 0 : 1;
+  console.log(`${problems.length === 0 ? 'ok  ' : 'FAIL'} ${name} (${seconds} s)`);
+  for (const problem of problems) console.log(problem.replace(/^/gm, '  '));
+  failedCount += problems.length === 0 ? 0 : 1;
 }
 console.log(
-  failed === 0 ? 'verify: all checks passed' : `verify: ${failed} of ${checks.length} checks failed`,
+  failedCount === 0
+    ? 'verify: all checks passed'
+    : `verify: ${failedCount} of ${checks.length} checks failed`,
 );
-process.exitCode = failed === 0 ? 0 : 1;
+process.exitCode = failedCount === 0 ? 0 : 1;

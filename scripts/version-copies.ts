@@ -19,11 +19,14 @@ const PREFIXES = [
   /^(?:audit-sink|crypto-kms|hook-runner|pillar-api|pillar-merger|tls-rotator) {2,}/u,
 ];
 /** A prerelease such as `1.0.0-rc.1` ends before a file's extension. */
-const NUMBER = /\d+\.\d+\.\d+(?:-\w+(?:\.\d+)*)?/u;
-const COPY = new RegExp(`(${PREFIXES.map(({ source }) => source).join('|')})${NUMBER.source}`, 'gmu');
+const VERSION_NUMBER = /\d+\.\d+\.\d+(?:-\w+(?:\.\d+)*)?/u;
+const VERSION_COPY = new RegExp(
+  `(${PREFIXES.map(({ source }) => source).join('|')})${VERSION_NUMBER.source}`,
+  'gmu',
+);
 
 export function withVersion(text: string, version: string): string {
-  return text.replace(COPY, (_, prefix: string) => prefix + version);
+  return text.replace(VERSION_COPY, (_, prefix: string) => prefix + version);
 }
 
 /** Maps each file that has a copy to a function that returns its updated text. */
@@ -31,7 +34,7 @@ export function findVersionCopies(root: string, version: string): Record<string,
   const copies: Record<string, () => string> = {};
   for (const file of globSync(FILES, { cwd: root })) {
     const text = readFileSync(path.join(root, file), 'utf8');
-    if (text.match(COPY)) copies[file] = () => withVersion(text, version);
+    if (text.match(VERSION_COPY)) copies[file] = () => withVersion(text, version);
   }
   return copies;
 }

@@ -11,12 +11,12 @@
 import { readFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 
-const LIMIT_MS = 10_000;
+const TIMEOUT_MS = 10_000;
 /** Renewing or revoking must leave time for the rest, because crypto-kms waits only 30 seconds. */
-const RENEW_LIMIT_MS = 4000;
-const WARNING_S = 14 * 86_400;
-const LOOPBACK = ['localhost', '127.0.0.1', '[::1]'];
-const UNTRUSTED = [
+const RENEW_TIMEOUT_MS = 4000;
+const EXPIRY_WARNING_S = 14 * 86_400;
+const LOOPBACK_HOSTS = ['localhost', '127.0.0.1', '[::1]'];
+const UNTRUSTED_CERT_CODES = [
   'DEPTH_ZERO_SELF_SIGNED_CERT',
   'SELF_SIGNED_CERT_IN_CHAIN',
   'UNABLE_TO_GET_ISSUER_CERT_LOCALLY',
@@ -35,39 +35,39 @@ const {
 
 const readText = async (file) => (await readFile(file, 'utf8')).trim();
 
-function urlOf(where) {
+function buildUrl(apiPath) {
   if (!URL.canParse(BAO_ADDR)) throw new Error('set BAO_ADDR, such as https://bao.example:8200');
-  const url = new URL(`${BAO_ADDR.replace(/\/+$/u, '')}/v1/${where}`);
-  if (url.protocol === 'https:' || LOOPBACK.includes(url.hostname)) return url;
+  const url = new URL(`${BAO_ADDR.replace(/\/+$/u, '')}/v1/${apiPath}`);
+  if (url.protocol === 'https:' || LOOPBACK_HOSTS.includes(url.hostname)) return url;
   throw new Error('BAO_ADDR must begin with https://, because the root key travels there');
 }
 
 /** Sends a POST, or a GET if there is no body. */
-async function call(where, body, token, limitMs = LIMIT_MS) {
+async function callApi(apiPath, body, token, timeoutMs = TIMEOUT_MS) {
   const headers = { 'content-type': 'application/json' };
   if (token) headers['x-vault-token'] = token;
   if (BAO_NAMESPACE) headers['x-vault-namespace'] = BAO_NAMESPACE;
-  const response = await fetch(urlOf(where), {
+  const response = await fetch(buildUrl(apiPath), {
     method: body ? 'POST' : 'GET',
     headers,
     body: JSON.stringify(body),
     // A redirect would take the token and the key to another server.
     redirect: 'error',
-    signal: AbortSignal.timeout(limitMs),
-  }).catch((thrown) => {
-    if (UNTRUSTED.includes(thrown.cause?.code))
+    signal: AbortSignal.timeout(timeoutMs),
+  }).catch((error) => {
+    if (UNTRUSTED_CERT_CODES.includes(error.cause?.code))
       throw new Error(
         `the certificate of ${BAO_ADDR} is not trusted: set NODE_EXTRA_CA_CERTS to the file of its CA`,
       );
-    throw new Error(`${BAO_ADDR} did not answer: ${thrown.cause?.message ?? thrown.message}`);
+    throw new Error(`${BAO_ADDR} did not answer: ${error.cause?.message ?? error.message}`);
   });
   if (response.ok) return response.status === 204 ? {} : await response.json();
   const { status } = response;
-  const answer = (await response.text()).trim().slice(0, 200);
-  throw Object.assign(new Error(`${where} answered ${status}: ${answer}`), { status });
+  const responseText = (await response.text()).trim().slice(0, 200);
+  throw Object.assign(new Error(`${apiPath} answered ${status}: ${responseText}`), { status });
 }
 
-function adviseOn({ status }, verb) {
+function getAdvice({ status }, verb) {
   if (status !== 403 || !BAO_TOKEN_FILE) return '';
   const advice = `. The token in ${BAO_TOKEN_FILE} may be revoked or expired, or its policy may not allow this`;
   return verb === 'wrap'
@@ -79,7 +79,7 @@ async function signIn() {
   if (BAO_TOKEN_FILE) return { client_token: await readText(BAO_TOKEN_FILE) };
   if (!BAO_ROLE) throw new Error('set BAO_TOKEN_FILE, or BAO_ROLE in Kubernetes');
   const jwt = await readText(BAO_JWT_FILE);
-  const { auth } = await call(`auth/${BAO_AUTH_PATH}/login`, { role: BAO_ROLE, jwt });
+  const { auth } = await callApi(`auth/${BAO_AUTH_PATH}/login`, { role: BAO_ROLE, jwt });
   return auth;
 }
 
@@ -87,7 +87,7 @@ async function signIn() {
 async function signOut({ client_token, accessor, num_uses }) {
   // A batch token has no accessor and cannot be revoked, and a single-use token is already spent.
   if (BAO_TOKEN_FILE || !accessor || num_uses === 1) return;
-  await call('auth/token/revoke-self', {}, client_token, RENEW_LIMIT_MS).catch(({ message }) =>
+  await callApi('auth/token/revoke-self', {}, client_token, RENEW_TIMEOUT_MS).catch(({ message }) =>
     warn(`the token of the role ${BAO_ROLE} was not revoked: ${message}. Give the role the default policy`),
   );
 }
@@ -101,19 +101,21 @@ function warn(text) {
  * @returns a warning if it is going to expire anyway
  */
 async function renew(token) {
-  const { data } = await call('auth/token/lookup-self', undefined, token, RENEW_LIMIT_MS);
+  const { data } = await callApi('auth/token/lookup-self', undefined, token, RENEW_TIMEOUT_MS);
   if (!data.expire_time) return undefined;
   // Ask for more than is allowed, to learn the token's maximum. A periodic token has none, and gets exactly one period.
   const renewed =
-    data.renewable && (await call('auth/token/renew-self', { increment: '8760h' }, token, RENEW_LIMIT_MS));
-  const leftS = renewed ? renewed.auth.lease_duration : data.ttl;
-  if (leftS > WARNING_S || (renewed && leftS === (data.period ?? data.creation_ttl))) return undefined;
-  const end = new Date(Date.now() + leftS * 1000).toISOString();
-  return `the token in ${BAO_TOKEN_FILE} expires at ${end} and cannot be renewed beyond that. Replace it with a periodic token`;
+    data.renewable &&
+    (await callApi('auth/token/renew-self', { increment: '8760h' }, token, RENEW_TIMEOUT_MS));
+  const remainingS = renewed ? renewed.auth.lease_duration : data.ttl;
+  if (remainingS > EXPIRY_WARNING_S || (renewed && remainingS === (data.period ?? data.creation_ttl)))
+    return undefined;
+  const expiresAt = new Date(Date.now() + remainingS * 1000).toISOString();
+  return `the token in ${BAO_TOKEN_FILE} expires at ${expiresAt} and cannot be renewed beyond that. Replace it with a periodic token`;
 }
 
-async function main([verb, place = '']) {
-  const [, mount, key] = /^(.+)\/([^/]+)$/u.exec(place) ?? [];
+async function main([verb, keyPath = '']) {
+  const [, mount, key] = /^(.+)\/([^/]+)$/u.exec(keyPath) ?? [];
   if (!['wrap', 'unwrap'].includes(verb) || key === undefined)
     throw new Error('usage: wrap|unwrap MOUNT/KEY, such as transit/colonnade');
   const auth = await signIn();
@@ -127,10 +129,10 @@ async function main([verb, place = '']) {
 async function transform(verb, mount, key, token) {
   const input = await buffer(process.stdin);
   if (verb === 'wrap') {
-    const { data } = await call(`${mount}/encrypt/${key}`, { plaintext: input.toString('base64') }, token);
+    const { data } = await callApi(`${mount}/encrypt/${key}`, { plaintext: input.toString('base64') }, token);
     return data.ciphertext;
   }
-  const { data } = await call(`${mount}/decrypt/${key}`, { ciphertext: String(input).trim() }, token);
+  const { data } = await callApi(`${mount}/decrypt/${key}`, { ciphertext: String(input).trim() }, token);
   const warning =
     BAO_TOKEN_FILE &&
     (await renew(token).catch(({ message }) => `the token in ${BAO_TOKEN_FILE} was not renewed: ${message}`));
@@ -140,7 +142,7 @@ async function transform(verb, mount, key, token) {
 
 try {
   process.stdout.write(await main(process.argv.slice(2)));
-} catch (thrown) {
-  process.stderr.write(`transit.mjs: ${thrown.message}${adviseOn(thrown, process.argv[2])}\n`);
+} catch (error) {
+  process.stderr.write(`transit.mjs: ${error.message}${getAdvice(error, process.argv[2])}\n`);
   process.exitCode = Number(RETRY_EXIT_CODE);
 }

@@ -26,18 +26,18 @@ async function prepare() {
   const cache = resolveCache(root, process.env);
   const env = installEnv(cache, process.env);
   const node = await ensureNode(cache, env);
-  const ready = { node, cache, program: bundle };
+  const result = { node, cache, program: bundle };
   // The published package has bundles but no sources.
-  if (!existsSync(bundler)) return ready;
+  if (!existsSync(bundler)) return result;
   if (await isProductionInstall())
-    return { ...ready, program: path.join(root, 'packages', 'cli', 'src', 'main.ts') };
+    return { ...result, program: path.join(root, 'packages', 'cli', 'src', 'main.ts') };
   await ensureDependencies(root, cache, node, env);
-  if (await isCurrent()) return ready;
+  if (await isCurrent()) return result;
   await withLock(path.join(root, '.colonnade', 'bundle.lock'), async () => {
     if (await isCurrent()) return;
     await step('building the bundles', () => runInstaller([node, bundler], { cwd: root, env }));
   });
-  return ready;
+  return result;
 }
 
 /**
@@ -51,24 +51,24 @@ async function isProductionInstall() {
 
 /** @returns {Promise<boolean>} whether the bundles are newer than all of their sources */
 async function isCurrent() {
-  const made = statSync(path.join(root, 'lib', 'licences.txt'), { throwIfNoEntry: false })?.mtimeMs;
-  if (made === undefined) return false;
-  const sources = async (/** @type {string} */ group) =>
+  const builtAtMs = statSync(path.join(root, 'lib', 'licences.txt'), { throwIfNoEntry: false })?.mtimeMs;
+  if (builtAtMs === undefined) return false;
+  const listSourceDirs = async (/** @type {string} */ group) =>
     (await readdir(path.join(root, group))).map((name) => `${group}/${name}/src`);
   const folders = [
     'scripts',
     'packages/console/app',
-    ...(await sources('packages')),
-    ...(await sources('services')),
+    ...(await listSourceDirs('packages')),
+    ...(await listSourceDirs('services')),
   ];
   const files = ['package.json', 'pnpm-lock.yaml'];
-  for (const folder of folders.filter((one) => existsSync(path.join(root, one)))) {
-    const inside = await readdir(path.join(root, folder), { recursive: true });
+  for (const folder of folders.filter((candidate) => existsSync(path.join(root, candidate)))) {
+    const entries = await readdir(path.join(root, folder), { recursive: true });
     // Include folders, because deleting a file changes only its folder's mtime.
-    files.push(folder, ...inside.map((one) => `${folder}/${one}`));
+    files.push(folder, ...entries.map((entry) => `${folder}/${entry}`));
   }
   return files.every(
-    (file) => (statSync(path.join(root, file), { throwIfNoEntry: false })?.mtimeMs ?? made) < made,
+    (file) => (statSync(path.join(root, file), { throwIfNoEntry: false })?.mtimeMs ?? builtAtMs) < builtAtMs,
   );
 }
 

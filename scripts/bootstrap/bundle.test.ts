@@ -11,17 +11,17 @@ const RECORD = 'node_modules/.modules.yaml';
 
 it('the CLI installs nothing in a checkout that was installed with --prod', async () => {
   await using dir = await tempDir('prod');
-  const at = (name: string) => path.join(dir.path, name);
+  const resolvePath = (name: string) => path.join(dir.path, name);
   for (const name of ['package.json', 'scripts'])
-    await cp(path.join(checkout, name), at(name), { recursive: true });
-  await symlink(path.join(checkout, 'packages'), at('packages'));
-  await mkdir(at('node_modules'));
+    await cp(path.join(checkout, name), resolvePath(name), { recursive: true });
+  await symlink(path.join(checkout, 'packages'), resolvePath('packages'));
+  await mkdir(resolvePath('node_modules'));
   const record = await readFile(path.join(checkout, RECORD), 'utf8');
-  await writeFile(at(RECORD), record.replace(/(?<=devDependencies"?: )true/u, 'false'));
+  await writeFile(resolvePath(RECORD), record.replace(/(?<=devDependencies"?: )true/u, 'false'));
 
-  const env = { HOME: dir.path, COLONNADE_CACHE: at('cache') };
-  const args = [at('scripts/colonnade.mjs'), 'bus', 'creds', '--dir', at('nats')];
+  const env = { HOME: dir.path, COLONNADE_CACHE: resolvePath('cache') };
+  const args = [resolvePath('scripts/colonnade.mjs'), 'bus', 'creds', '--dir', resolvePath('nats')];
   await promisify(execFile)(process.execPath, args, { env });
-  assert.ok((await readdir(at('nats'))).includes('nkeys.conf'));
-  assert.deepEqual(await readdir(at('node_modules')), ['.modules.yaml']);
+  assert.ok((await readdir(resolvePath('nats'))).includes('nkeys.conf'));
+  assert.deepEqual(await readdir(resolvePath('node_modules')), ['.modules.yaml']);
 });

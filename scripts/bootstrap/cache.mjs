@@ -44,9 +44,9 @@ function makeDir(dir) {
  * @returns {string} the absolute path of a writable folder
  */
 export function resolveCache(root, env) {
-  const asked = env.COLONNADE_CACHE;
-  if (asked) {
-    const dir = path.resolve(asked);
+  const configuredDir = env.COLONNADE_CACHE;
+  if (configuredDir) {
+    const dir = path.resolve(configuredDir);
     if (isWritable(dir)) return dir;
     throw new StepError('The tools cache is not writable', {
       where: dir,
@@ -55,8 +55,8 @@ export function resolveCache(root, env) {
   }
   const base = env.XDG_CACHE_HOME || path.join(os.homedir(), '.cache');
   const candidates = [path.join(base, 'colonnade'), path.join(root, '.colonnade', 'cache')];
-  const found = candidates.find((dir) => path.isAbsolute(dir) && isWritable(dir));
-  if (found) return found;
+  const writableDir = candidates.find((dir) => path.isAbsolute(dir) && isWritable(dir));
+  if (writableDir) return writableDir;
   throw new StepError('There is no writable folder for the tools cache', {
     where: candidates.join(' and '),
     fix: 'Set COLONNADE_CACHE to a writable folder.',
@@ -73,7 +73,7 @@ export async function installOnce(dir, build) {
   if (existsSync(dir)) return;
   const partial = `${dir}.${randomUUID()}.partial`;
   try {
-    await dropPartials(dir);
+    await removePartials(dir);
     await mkdir(partial, { recursive: true });
     await build(partial);
     await rename(partial, dir).catch((error) => {
@@ -89,7 +89,7 @@ export async function installOnce(dir, build) {
  * Removes partial folders left by killed runs. This is safe because the lock keeps anyone else from building one.
  * @param {string} dir
  */
-async function dropPartials(dir) {
+async function removePartials(dir) {
   for (const name of await readdir(path.dirname(dir))) {
     if (!name.startsWith(`${path.basename(dir)}.`) || !name.endsWith('.partial')) continue;
     await rm(path.join(path.dirname(dir), name), { recursive: true, force: true });

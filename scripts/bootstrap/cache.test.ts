@@ -9,26 +9,32 @@ import { installOnce, resolveCache } from './cache.mjs';
 describe('resolveCache', () => {
   it("prefers the requested folder, then the user's cache, then the checkout", async () => {
     await using dir = await tempDir('cache');
-    const at = (...parts: string[]) => path.join(dir.path, ...parts);
+    const resolvePath = (...segments: string[]) => path.join(dir.path, ...segments);
     // Put a file where the folder should be, because permissions wouldn't stop root.
-    await writeFile(at('file'), '');
-    assert.equal(resolveCache(at('checkout'), { COLONNADE_CACHE: at('asked') }), at('asked'));
-    assert.equal(resolveCache(at('checkout'), { XDG_CACHE_HOME: at('xdg') }), at('xdg', 'colonnade'));
+    await writeFile(resolvePath('file'), '');
     assert.equal(
-      resolveCache(at('checkout-2'), { XDG_CACHE_HOME: '/proc/none' }),
-      at('checkout-2', '.colonnade', 'cache'),
+      resolveCache(resolvePath('checkout'), { COLONNADE_CACHE: resolvePath('asked') }),
+      resolvePath('asked'),
     );
     assert.equal(
-      resolveCache(at('checkout'), { XDG_CACHE_HOME: at('file') }),
-      at('checkout', '.colonnade', 'cache'),
+      resolveCache(resolvePath('checkout'), { XDG_CACHE_HOME: resolvePath('xdg') }),
+      resolvePath('xdg', 'colonnade'),
+    );
+    assert.equal(
+      resolveCache(resolvePath('checkout-2'), { XDG_CACHE_HOME: '/proc/none' }),
+      resolvePath('checkout-2', '.colonnade', 'cache'),
+    );
+    assert.equal(
+      resolveCache(resolvePath('checkout'), { XDG_CACHE_HOME: resolvePath('file') }),
+      resolvePath('checkout', '.colonnade', 'cache'),
     );
   });
 
   it('fails if the requested folder is not writable', async () => {
     await using dir = await tempDir('cache');
     await writeFile(path.join(dir.path, 'file'), '');
-    const asked = path.join(dir.path, 'file', 'cache');
-    assert.throws(() => resolveCache(dir.path, { COLONNADE_CACHE: asked }), /cache is not writable/);
+    const configuredDir = path.join(dir.path, 'file', 'cache');
+    assert.throws(() => resolveCache(dir.path, { COLONNADE_CACHE: configuredDir }), /cache is not writable/);
   });
 });
 

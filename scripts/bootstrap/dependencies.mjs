@@ -21,8 +21,8 @@ const pnpmIntegrity =
  */
 export async function ensureDependencies(root, cache, node, env) {
   const stamp = path.join(root, 'node_modules', '.colonnade-installed');
-  const wanted = await fingerprint(root);
-  const isCurrent = async () => (await readFile(stamp, 'utf8').catch(() => '')) === wanted;
+  const expectedHash = await computeFingerprint(root);
+  const isCurrent = async () => (await readFile(stamp, 'utf8').catch(() => '')) === expectedHash;
   if (await isCurrent()) return;
   await withLock(path.join(root, '.colonnade', 'install.lock'), async () => {
     if (await isCurrent()) return;
@@ -33,7 +33,7 @@ export async function ensureDependencies(root, cache, node, env) {
         env: { ...env, PATH: `${path.dirname(node)}${path.delimiter}${env.PATH ?? ''}`, CI: 'true' },
       }),
     );
-    await writeFile(stamp, wanted);
+    await writeFile(stamp, expectedHash);
   });
 }
 
@@ -62,20 +62,20 @@ async function ensurePnpm(cache, env) {
  * @param {string} root
  * @returns {Promise<string>} a hash of everything that can affect an install
  */
-async function fingerprint(root) {
+async function computeFingerprint(root) {
   const hash = createHash('sha256').update(`pnpm ${pnpmVersion} ${process.platform} ${process.arch}\n`);
-  for (const file of await manifests(root)) {
+  for (const file of await listManifests(root)) {
     hash.update(`${file}\n`).update(await readFile(path.join(root, file)));
   }
   return hash.digest('hex');
 }
 
 /** @param {string} root */
-async function manifests(root) {
-  const found = ['pnpm-lock.yaml', 'pnpm-workspace.yaml', '.npmrc', 'package.json', 'test/package.json'];
+async function listManifests(root) {
+  const files = ['pnpm-lock.yaml', 'pnpm-workspace.yaml', '.npmrc', 'package.json', 'test/package.json'];
   for (const group of ['packages', 'services']) {
     const names = await readdir(path.join(root, group)).catch(() => []);
-    found.push(...names.sort().map((name) => `${group}/${name}/package.json`));
+    files.push(...names.sort().map((name) => `${group}/${name}/package.json`));
   }
-  return found.filter((file) => existsSync(path.join(root, file)));
+  return files.filter((file) => existsSync(path.join(root, file)));
 }

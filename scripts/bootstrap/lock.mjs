@@ -21,28 +21,28 @@ const emptyLockTimeoutMs = 10_000;
  */
 export async function withLock(file, work) {
   await mkdir(path.dirname(file), { recursive: true });
-  const me = `${process.pid} ${os.hostname()} ${randomBytes(6).toString('hex')}`;
-  let told = false;
-  while (!(await take(file, me))) {
-    if (await dropStale(file)) continue;
-    if (!told) report(`waiting for another run to finish installing (lock ${file})`);
-    told = true;
+  const ownerId = `${process.pid} ${os.hostname()} ${randomBytes(6).toString('hex')}`;
+  let hasReported = false;
+  while (!(await tryAcquire(file, ownerId))) {
+    if (await removeStaleLock(file)) continue;
+    if (!hasReported) report(`waiting for another run to finish installing (lock ${file})`);
+    hasReported = true;
     await delay(200);
   }
   try {
     return await work();
   } finally {
-    if ((await readOwner(file)) === me) await unlink(file).catch(() => {});
+    if ((await readOwner(file)) === ownerId) await unlink(file).catch(() => {});
   }
 }
 
 /**
  * @param {string} file
- * @param {string} me
+ * @param {string} ownerId
  */
-async function take(file, me) {
+async function tryAcquire(file, ownerId) {
   try {
-    await writeFile(file, me, { flag: 'wx' });
+    await writeFile(file, ownerId, { flag: 'wx' });
     return true;
   } catch (error) {
     if (/** @type {NodeJS.ErrnoException} */ (error).code === 'EEXIST') return false;
@@ -55,17 +55,17 @@ async function take(file, me) {
  * @param {string} file
  * @returns {Promise<boolean>} whether to retry immediately
  */
-async function dropStale(file) {
+async function removeStaleLock(file) {
   const owner = await readOwner(file);
   if (owner === undefined) return true;
   const info = await stat(file).catch(() => undefined);
   if (!info) return true;
   if (!isStale(owner, Date.now() - info.mtimeMs)) return false;
   const guard = `${file}.takeover`;
-  if (!(await take(guard, ''))) {
+  if (!(await tryAcquire(guard, ''))) {
     // The guard's holder may have been killed.
-    const held = await stat(guard).catch(() => undefined);
-    if (held && Date.now() - held.mtimeMs > emptyLockTimeoutMs) await unlink(guard).catch(() => {});
+    const guardInfo = await stat(guard).catch(() => undefined);
+    if (guardInfo && Date.now() - guardInfo.mtimeMs > emptyLockTimeoutMs) await unlink(guard).catch(() => {});
     return false;
   }
   try {

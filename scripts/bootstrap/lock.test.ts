@@ -13,15 +13,15 @@ describe('withLock', () => {
   it('admits one holder at a time and leaves no files behind', async () => {
     await using dir = await tempDir('lock');
     const file = path.join(dir.path, 'some.lock');
-    let inside = 0;
-    let most = 0;
+    let activeCount = 0;
+    let maxActive = 0;
     const work = async () => {
-      most = Math.max(most, ++inside);
+      maxActive = Math.max(maxActive, ++activeCount);
       await setImmediate();
-      inside -= 1;
+      activeCount -= 1;
     };
     await Promise.all(Array.from({ length: 5 }, () => withLock(file, work)));
-    assert.equal(most, 1);
+    assert.equal(maxActive, 1);
     assert.deepEqual(await readdir(dir.path), []);
   });
 
@@ -30,15 +30,15 @@ describe('withLock', () => {
     const file = path.join(dir.path, 'some.lock');
     const { pid } = spawnSync(process.execPath, ['--version']);
     await writeFile(file, `${pid} ${hostname()} abc`);
-    let inside = 0;
-    let most = 0;
+    let activeCount = 0;
+    let maxActive = 0;
     const work = async () => {
-      most = Math.max(most, ++inside);
+      maxActive = Math.max(maxActive, ++activeCount);
       await setImmediate();
-      inside -= 1;
+      activeCount -= 1;
     };
     await Promise.all(Array.from({ length: 5 }, () => withLock(file, work)));
-    assert.equal(most, 1);
+    assert.equal(maxActive, 1);
     assert.deepEqual(await readdir(dir.path), []);
   });
 

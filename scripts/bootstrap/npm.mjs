@@ -8,7 +8,7 @@ import process from 'node:process';
 import { isWritable } from './cache.mjs';
 import { StepError } from './steps.mjs';
 
-const limitMs = 15 * 60_000;
+const timeoutMs = 15 * 60_000;
 
 /**
  * Builds the environment for installers. If the home directory isn't writable, they get one in the cache, but keep the
@@ -59,10 +59,10 @@ export async function npmInstall(dir, { name, version, integrity }, env) {
   await runInstaller([...command, ...args], { cwd: dir, env });
   // npm has already verified the download against the checksum in its lockfile.
   const lock = JSON.parse(await readFile(path.join(dir, 'package-lock.json'), 'utf8'));
-  const found = lock.packages?.[`node_modules/${name}`]?.integrity;
-  if (found?.split(' ').includes(integrity)) return;
+  const actualIntegrity = lock.packages?.[`node_modules/${name}`]?.integrity;
+  if (actualIntegrity?.split(' ').includes(integrity)) return;
   throw new StepError(`${name} ${version} does not have the expected checksum, so it will not be used`, {
-    detail: `expected ${integrity}\nfound    ${found}`,
+    detail: `expected ${integrity}\nfound    ${actualIntegrity}`,
     fix: 'Check which registry npm uses: npm config get registry.',
   });
 }
@@ -75,17 +75,17 @@ export async function npmInstall(dir, { name, version, integrity }, env) {
 export async function runInstaller([command = '', ...args], { cwd, env }) {
   return await new Promise((resolve, reject) => {
     let output = '';
-    const shown = [path.basename(command), ...args].join(' ');
+    const commandText = [path.basename(command), ...args].join(' ');
     /** @param {string} reason */
     const fail = (reason) =>
       reject(
-        new StepError(`"${shown}" ${reason}`, {
+        new StepError(`"${commandText}" ${reason}`, {
           where: cwd,
           detail: output.split('\n').slice(-25).join('\n'),
           fix: 'If the package registry was unreachable, check your network, proxy and certificates. Then try again.',
         }),
       );
-    const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: limitMs });
+    const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'], timeout: timeoutMs });
     for (const stream of [child.stdout, child.stderr]) {
       stream.setEncoding('utf8').on('data', (text) => {
         output += text;

@@ -5,14 +5,14 @@ import process from 'node:process';
 const parent = process.ppid;
 
 /**
- * Calls `act` once, within a second after the parent process exits.
- * @param {() => void} act
+ * Calls `callback` once, within a second after the parent process exits.
+ * @param {() => void} callback
  */
-export function whenParentEnds(act) {
+export function whenParentEnds(callback) {
   const timer = setInterval(() => {
     if (process.ppid === parent) return;
     clearInterval(timer);
-    act();
+    callback();
   }, 1_000);
   timer.unref();
 }

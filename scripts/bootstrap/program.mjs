@@ -5,7 +5,7 @@ import process from 'node:process';
 import { whenParentEnds } from './parent.mjs';
 
 /** @type {NodeJS.Signals[]} */
-const passedOn = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
+const forwardedSignals = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'];
 
 const preload = new URL('./end-with-parent.mjs', import.meta.url).href;
 
@@ -21,7 +21,7 @@ export async function runProgram(node, program, args, env) {
     // node:sqlite and type stripping would print an experimental warning in every process.
     const flags = ['--disable-warning=ExperimentalWarning', `--import=${preload}`];
     const child = spawn(node, [...flags, program, ...args], { stdio: 'inherit', env });
-    for (const signal of passedOn) {
+    for (const signal of forwardedSignals) {
       process.on(signal, () => {
         // A terminal sends Ctrl-C to the program directly, so forwarding it would deliver it twice.
         if (signal === 'SIGINT' && process.stdin.isTTY) return;

@@ -4,12 +4,12 @@ import process from 'node:process';
 /** A failed step, with the details that the user needs to fix it. */
 export class StepError extends Error {
   /**
-   * @param {string} what
-   * @param {{ where?: string, detail?: string, fix?: string }} [more]
+   * @param {string} message
+   * @param {{ where?: string, detail?: string, fix?: string }} [details]
    */
-  constructor(what, more = {}) {
-    super(what);
-    this.more = more;
+  constructor(message, details = {}) {
+    super(message);
+    this.more = details;
   }
 
   /** @returns {string} what failed and where, the tool's last output, and the suggested fix */
@@ -40,14 +40,14 @@ export function report(text) {
  */
 export async function step(text, work) {
   const start = Date.now();
-  const seconds = () => ((Date.now() - start) / 1000).toFixed(1);
+  const formatElapsed = () => ((Date.now() - start) / 1000).toFixed(1);
   report(`${text} ...`);
-  const alive = setInterval(() => report(`${text} ... ${seconds()} s`), 10_000);
+  const progressTimer = setInterval(() => report(`${text} ... ${formatElapsed()} s`), 10_000);
   try {
     const result = await work();
-    report(`${text}: done in ${seconds()} s`);
+    report(`${text}: done in ${formatElapsed()} s`);
     return result;
   } finally {
-    clearInterval(alive);
+    clearInterval(progressTimer);
   }
 }

@@ -7,20 +7,22 @@ import type { Package } from './packages.ts';
  * changes.
  */
 export function billOf(packages: readonly Package[]): string {
-  const own = componentOf(manifest, 'application');
-  const components = packages.map((one) => componentOf(one, 'library'));
-  const bill = {
+  const rootComponent = toComponent(manifest, 'application');
+  const components = packages.map((pkg) => toComponent(pkg, 'library'));
+  const sbom = {
     bomFormat: 'CycloneDX',
     specVersion: '1.6',
     version: 1,
-    metadata: { component: own },
+    metadata: { component: rootComponent },
     components,
-    dependencies: [{ ref: own['bom-ref'], dependsOn: components.map((one) => one['bom-ref']) }],
+    dependencies: [
+      { ref: rootComponent['bom-ref'], dependsOn: components.map((component) => component['bom-ref']) },
+    ],
   };
-  return `${JSON.stringify(bill, undefined, 2)}\n`;
+  return `${JSON.stringify(sbom, undefined, 2)}\n`;
 }
 
-function componentOf({ name, version, license }: Omit<Package, 'folder'>, type: 'application' | 'library') {
+function toComponent({ name, version, license }: Omit<Package, 'folder'>, type: 'application' | 'library') {
   const purl = `pkg:npm/${name.replace('@', '%40')}@${encodeURIComponent(version)}`;
   // In old packages, `license` is an object or missing.
   const licenses = typeof license === 'string' ? [{ expression: license }] : [];

@@ -34,7 +34,7 @@ export const DIRECT_IMPORTS: Plugin = {
       const text = await readFile(path.join(PACKAGE_ROOT, importer), 'utf8');
       const names = [...text.matchAll(IMPORTS)]
         .flatMap(([, list = '']) => list.split(','))
-        .map((one) => one.trim().split(' ')[0] ?? '')
+        .map((specifier) => specifier.trim().split(' ')[0] ?? '')
         .filter((name) => name !== '' && name !== 'type');
       const lines = names.map(
         (name) => `export { ${name} } from './${definitions.get(name) ?? 'index.ts'}';`,

@@ -4,10 +4,10 @@ import type { Package } from './packages.ts';
 
 /** The name, version and licence of each package. */
 export function licencesOf(packages: readonly Package[]): string {
-  return packages.map(licenceOf).join('\n\n');
+  return packages.map(formatLicense).join('\n\n');
 }
 
-function licenceOf({ name, version, license = 'see below', folder }: Package): string {
+function formatLicense({ name, version, license = 'see below', folder }: Package): string {
   const texts = readdirSync(folder, { withFileTypes: true })
     .filter((file) => file.isFile() && /^(?:licen[cs]e|notice)/iu.test(file.name))
     .map((file) => readFileSync(path.join(folder, file.name), 'utf8'));

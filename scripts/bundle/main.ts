@@ -17,28 +17,28 @@ import { WORKERS } from './workers.ts';
 
 const LIB = path.join(PACKAGE_ROOT, 'lib');
 /** This file's mtime records when the bundles were built. */
-const MARK = 'licences.txt';
+const STAMP_FILE = 'licences.txt';
 
 /** Large libraries that most processes never load. Each gets its own bundle. */
-const ON_DEMAND = [
+const ON_DEMAND_LIBRARIES = [
   { name: 'mongodb', library: 'mongodb', user: 'estate-store' },
   { name: 'opentelemetry', library: '@opentelemetry/sdk-node', user: 'service-kit' },
 ];
 
-const LOAD_ON_DEMAND: Plugin = {
+const LOAD_ON_DEMAND_PLUGIN: Plugin = {
   name: 'libraries on demand',
   setup({ onResolve }) {
-    for (const { name, library } of ON_DEMAND)
+    for (const { name, library } of ON_DEMAND_LIBRARIES)
       onResolve({ filter: new RegExp(`^${library}$`) }, () => ({ path: `./${name}.cjs`, external: true }));
   },
 };
 
-const PLUGINS = [DIRECT_IMPORTS, RELOCATE_PATHS, ENGLISH_ONLY, LOAD_ON_DEMAND];
+const PLUGINS = [DIRECT_IMPORTS, RELOCATE_PATHS, ENGLISH_ONLY, LOAD_ON_DEMAND_PLUGIN];
 
 type File = readonly [name: string, content: string | Uint8Array];
 
 /** @returns each entry point's code, and a launcher with a stable file name */
-async function bundle(entryPoints: Record<string, string>, more: BuildOptions = {}) {
+async function bundle(entryPoints: Record<string, string>, overrides: BuildOptions = {}) {
   const { outputFiles = [], metafile } = await build({
     ...BUNDLE_OPTIONS,
     plugins: PLUGINS,
@@ -46,7 +46,7 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
     minifyWhitespace: true,
     lineLimit: 200,
     legalComments: 'none',
-    ...more,
+    ...overrides,
     entryPoints,
     outdir: LIB,
     write: false,
@@ -56,10 +56,10 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
     const contents = wrapForWarmStart(text);
     const name = path.basename(file, '.js');
     const code = `${name}.${hash('sha256', contents).slice(0, 12)}.js`;
-    const starter = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${code}\`);\n`;
+    const launcher = `module.exports = require('./warm-start.cjs')(\`\${__dirname}/${code}\`);\n`;
     return [
       [code, contents],
-      [`${name}.cjs`, starter],
+      [`${name}.cjs`, launcher],
     ];
   });
   return { files, packages: packagesIn(metafile, PACKAGE_ROOT) };
@@ -69,14 +69,14 @@ async function bundle(entryPoints: Record<string, string>, more: BuildOptions = 
 async function writeLib(files: readonly File[]): Promise<void> {
   await mkdir(path.join(LIB, 'console'), { recursive: true });
   for (const [name, content] of files) await replaceFile(path.join(LIB, name), content, { mode: 0o644 });
-  const kept = new Set(['console', ...files.flatMap(([name]) => [name, `${name}.compiled`])]);
+  const currentNames = new Set(['console', ...files.flatMap(([name]) => [name, `${name}.compiled`])]);
   for (const name of await readdir(LIB, { recursive: true }))
-    if (!kept.has(name)) await rm(path.join(LIB, name), { force: true });
+    if (!currentNames.has(name)) await rm(path.join(LIB, name), { force: true });
 }
 
-const began = new Date();
+const startedAt = new Date();
 const { colonnade, ...services } = PROGRAMS;
-const libraries = ON_DEMAND.map(({ name, library, user }) => {
+const libraries = ON_DEMAND_LIBRARIES.map(({ name, library, user }) => {
   const manifest = path.join(PACKAGE_ROOT, 'packages', user, 'package.json');
   return [name, createRequire(manifest).resolve(library)];
 });
@@ -88,7 +88,7 @@ const bundles = await Promise.all([
 ]);
 const webConsole = await buildConsole();
 const packages = distinct([
-  ...bundles.flatMap((one) => one.packages),
+  ...bundles.flatMap((result) => result.packages),
   ...packagesIn(webConsole.metafile, webConsole.dir),
 ]);
 await writeLib([
@@ -96,7 +96,7 @@ await writeLib([
   ...bundles.flatMap(({ files }) => files),
   ...webConsole.files.map(({ name, bytes }): File => [`console/${name}`, bytes]),
   ['bom.cdx.json', billOf(packages)],
-  [MARK, licencesOf(packages)],
+  [STAMP_FILE, licencesOf(packages)],
 ]);
 // Backdate the mark so that a source saved during the build counts as newer.
-await utimes(path.join(LIB, MARK), began, began);
+await utimes(path.join(LIB, STAMP_FILE), startedAt, startedAt);

@@ -6,7 +6,7 @@ import { PACKAGE_ROOT } from '../../packages/service-kit/src/programs.ts';
 import { WORKERS } from './workers.ts';
 
 /** Optional dependencies of the MongoDB driver and ssh2. They are never installed, and are required inside a try. */
-const OPTIONAL = [
+const OPTIONAL_DEPENDENCIES = [
   'kerberos',
   'snappy',
   'aws4',
@@ -26,7 +26,7 @@ export const BUNDLE_OPTIONS = {
   format: 'cjs',
   supported: { 'dynamic-import': false },
   // A release ships a prebuilt console, so it doesn't need esbuild.
-  external: [...OPTIONAL, 'esbuild'],
+  external: [...OPTIONAL_DEPENDENCIES, 'esbuild'],
   logLevel: 'warning',
 } satisfies BuildOptions;
 
@@ -55,10 +55,10 @@ export const RELOCATE_PATHS: Plugin = {
 function relocate(text: string, source: string): string {
   const fromLib = (file: string) => `require('node:path').join(__dirname, ${JSON.stringify(file)})`;
   return text
-    .replace(/new URL\('([^']+)', import\.meta\.url\)/gu, (whole, target: string) => {
+    .replace(/new URL\('([^']+)', import\.meta\.url\)/gu, (match, target: string) => {
       const file = path.join(path.dirname(source), target);
-      const [worker] = Object.entries(WORKERS).find(([, one]) => one === file) ?? [];
-      return worker === undefined ? whole : fromLib(`${worker}.cjs`);
+      const [worker] = Object.entries(WORKERS).find(([, workerFile]) => workerFile === file) ?? [];
+      return worker === undefined ? match : fromLib(`${worker}.cjs`);
     })
     .replaceAll('import.meta.url', `require('node:url').pathToFileURL(${fromLib(`../${source}`)})`)
     .replaceAll('import.meta.dirname', fromLib(`../${path.dirname(source)}`));

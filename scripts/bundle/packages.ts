@@ -10,10 +10,10 @@ export type Package = { name: string; version: string; license?: string; folder:
  * @param dir the folder that the metafile's paths are relative to
  */
 export function packagesIn(metafile: Metafile, dir: string): Package[] {
-  const kept = Object.values(metafile.outputs)
+  const bundledFiles = Object.values(metafile.outputs)
     .flatMap(({ inputs }) => Object.entries(inputs))
     .flatMap(([file, { bytesInOutput }]) => (bytesInOutput > 0 ? [file] : []));
-  const folders = kept.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(file) ?? []);
+  const folders = bundledFiles.flatMap((file) => /^.*node_modules\/(?:@[^/]+\/)?[^/]+/u.exec(file) ?? []);
   return [...new Set(folders)].map((relative) => {
     const folder = path.resolve(dir, relative);
     const { name, version, license } = JSON.parse(readFileSync(path.join(folder, 'package.json'), 'utf8'));
@@ -23,6 +23,6 @@ export function packagesIn(metafile: Metafile, dir: string): Package[] {
 
 /** Removes duplicates with the same name and version, and sorts by name. */
 export function distinct(packages: readonly Package[]): Package[] {
-  const byName = new Map(packages.map((one) => [`${one.name} ${one.version}`, one]));
-  return [...byName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, one]) => one);
+  const byName = new Map(packages.map((pkg) => [`${pkg.name} ${pkg.version}`, pkg]));
+  return [...byName].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, pkg]) => pkg);
 }

@@ -18,21 +18,21 @@ import { NATS_MODULE } from '../../packages/embedded/src/servers/index.ts';
  * Writes an archive for each architecture next to a bill of materials, and lists it there.
  * @returns the names of the archives
  */
-export async function writeRuntimes(billFile: string): Promise<string[]> {
-  const bill = JSON.parse(readFileSync(billFile, 'utf8'));
+export async function writeRuntimes(sbomFile: string): Promise<string[]> {
+  const sbom = JSON.parse(readFileSync(sbomFile, 'utf8'));
   for (const arch of ARCHITECTURES) {
     const name = archiveNameOf(manifest.version, arch);
-    const archive = path.join(path.dirname(billFile), name);
+    const archive = path.join(path.dirname(sbomFile), name);
     const pins = SHIPPED.map((program) => ({ name: program, arch }));
     await packRuntime(archive, pins, console.error);
     const hashes = [{ alg: 'SHA-256', content: await hashFile(archive) }];
-    bill.components.push({ type: 'file', 'bom-ref': name, name, hashes, components: pins.map(componentOf) });
+    sbom.components.push({ type: 'file', 'bom-ref': name, name, hashes, components: pins.map(toComponent) });
   }
-  writeFileSync(billFile, `${JSON.stringify(bill, undefined, 2)}\n`);
+  writeFileSync(sbomFile, `${JSON.stringify(sbom, undefined, 2)}\n`);
   return ARCHITECTURES.map((arch) => archiveNameOf(manifest.version, arch));
 }
 
-function componentOf(pin: Pin) {
+function toComponent(pin: Pin) {
   const version = versionOf(pin);
   const [purl, expression] =
     pin.name === 'node'

@@ -48,9 +48,9 @@ describe('checkEstateWrites', () => {
       'services/pillar-api/src/bulk/import.ts': 'await parts.applyImport(id, batch);',
       'services/pillar-merger/src/repair.ts': "type Writer = Pick<EstateStore, 'getMinion' | 'write'>;",
     };
-    const faults = await withFiles(files, checkEstateWrites);
+    const problems = await withFiles(files, checkEstateWrites);
     assert.deepEqual(
-      faults.map((fault) => fault.split(': ')[0]),
+      problems.map((problem) => problem.split(': ')[0]),
       Object.keys(files).slice(3),
     );
   });
@@ -65,9 +65,9 @@ describe('checkLoops', () => {
       'packages/bus/src/consume.ts',
       'packages/cli/src/c.ts',
     ];
-    const faults = await withFiles(Object.fromEntries(files.map((file) => [file, text])), checkLoops);
+    const problems = await withFiles(Object.fromEntries(files.map((file) => [file, text])), checkLoops);
     assert.deepEqual(
-      faults.map((fault) => fault.split(': ')[0]),
+      problems.map((problem) => problem.split(': ')[0]),
       ['services/a/src/b/c.ts:1', 'services/a/src/b/c.ts:3'],
     );
   });
@@ -77,9 +77,9 @@ describe('checkPackedLines', () => {
   it('rejects spreading an object literal, but not a variable or a conditional', async () => {
     const spreads = ['{ a, b },', 'more,', '(a ? { a } : {}),', '{', '({ a } as const),'];
     const text = spreads.map((spread) => `...${spread}`).join('\n');
-    const faults = await withFiles({ 'a.test.ts': text, 'b.md': text }, checkPackedLines);
+    const problems = await withFiles({ 'a.test.ts': text, 'b.md': text }, checkPackedLines);
     assert.deepEqual(
-      faults.map((fault) => fault.split(': ')[0]),
+      problems.map((problem) => problem.split(': ')[0]),
       ['a.test.ts:1', 'a.test.ts:4', 'a.test.ts:5'],
     );
   });
@@ -144,8 +144,8 @@ describe('checkLinks', () => {
     const page = `# Start here, \`now\`\n[a](b/c.md#one-two) [b](b) [c](#start-here-now) [d](https://example.org/x)
 [e](missing.md) [f](b/c.md#three) [g](#four) \`x.test.ts\` \`gone.test.ts\`\n\`\`\`\n[h](in-code.md)\n\`\`\`\n`;
     const files = { 'a.md': page, 'b/c.md': '## One two\n[up](../a.md)\n', 'b/x.test.ts': '' };
-    const faults = await withFiles(files, checkLinks);
-    assert.deepEqual(faults, [
+    const problems = await withFiles(files, checkLinks);
+    assert.deepEqual(problems, [
       'a.md: missing.md: no such file',
       'a.md: b/c.md#three: no such heading',
       'a.md: #four: no such heading',
@@ -174,16 +174,16 @@ describe('checkMachinePaths', () => {
   const temporary = ['', 'tmp', 'x1'].join('/');
 
   it('reports home and temporary folders by file and line', async () => {
-    const faults = await withFiles(
+    const problems = await withFiles(
       { 'a.ts': `first\nconst x = '${home}';`, 'b.md': `see ${temporary}.` },
       checkMachinePaths,
     );
-    assert.deepEqual(faults, [`a.ts:2: ${home.replace('/colonnade', '')}`, `b.md:1: ${temporary}.`]);
+    assert.deepEqual(problems, [`a.ts:2: ${home.replace('/colonnade', '')}`, `b.md:1: ${temporary}.`]);
   });
 
   it('ignores system folders, relative paths, URLs and binary files', async () => {
     const text = `/etc/salt /srv/pillar /var/run ./tmp/x $HOME/work/x https://example.org/home/ann src/root/x`;
-    const faults = await withFiles({ 'a.md': text, 'b.png': `\0${home}` }, checkMachinePaths);
-    assert.deepEqual(faults, []);
+    const problems = await withFiles({ 'a.md': text, 'b.png': `\0${home}` }, checkMachinePaths);
+    assert.deepEqual(problems, []);
   });
 });

@@ -8,7 +8,7 @@ const ACYCLIC = /^(?:packages|services)\/[^/]+\/(?:src|app)\/.*(?<!\.test)\.tsx?
 /** Returns one line for each import cycle. */
 export async function checkCycles(root: string, files: readonly string[]): Promise<string[]> {
   const imports = new Map<string, Set<string>>();
-  for (const file of files.filter((one) => ACYCLIC.test(one))) {
+  for (const file of files.filter((candidate) => ACYCLIC.test(candidate))) {
     imports.set(file, new Set(relativeImports(file, await readFile(path.join(root, file), 'utf8'))));
   }
   const cycles: string[] = [];

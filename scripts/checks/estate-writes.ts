@@ -13,18 +13,18 @@ const CHANGES_ESTATE = /\bkind: '(?:pillar|minion|collection|master)\./u;
  */
 const ALLOWED = ['services/pillar-api/src/pipeline/', 'services/pillar-api/src/secrets/rewrap/'];
 /** These files write tokens, in some cases before the pipeline exists. */
-const ONLY_TOKENS = 'services/pillar-api/src/identity/';
+const TOKEN_WRITERS = 'services/pillar-api/src/identity/';
 
 /**
  * Finds files that could write pillars, minions, collections or masters without going through the pipeline's checks.
  */
 export async function checkEstateWrites(root: string, files: readonly string[]): Promise<string[]> {
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const file of files) {
-    if (!SOURCE.test(file) || ALLOWED.some((start) => file.startsWith(start))) continue;
+    if (!SOURCE.test(file) || ALLOWED.some((prefix) => file.startsWith(prefix))) continue;
     const text = await readFile(path.join(root, file), 'utf8');
-    if (WRITE.test(text) && (!file.startsWith(ONLY_TOKENS) || CHANGES_ESTATE.test(text)))
-      faults.push(`${file}: writes to the store directly; use estate.submit()`);
+    if (WRITE.test(text) && (!file.startsWith(TOKEN_WRITERS) || CHANGES_ESTATE.test(text)))
+      problems.push(`${file}: writes to the store directly; use estate.submit()`);
   }
-  return faults;
+  return problems;
 }

@@ -13,28 +13,30 @@ export async function checkImports(root: string, files: readonly string[]): Prom
   const read = (file: string) => readFile(path.join(root, file), 'utf8');
   const services = new Set(files.flatMap((file) => /^services\/[^/]+(?=\/)/u.exec(file) ?? []));
   const rows = readRows(await read(`${API}/README.md`));
-  const faults = new Set<string>();
-  for (const file of files.filter((one) => SOURCE.test(one))) {
-    const from = apiPartOf(file);
-    if (from !== undefined && !rows.has(from)) faults.add(`${API}/README.md: no row for ${from}`);
+  const problems = new Set<string>();
+  for (const file of files.filter((candidate) => SOURCE.test(candidate))) {
+    const from = getApiModule(file);
+    if (from !== undefined && !rows.has(from)) problems.add(`${API}/README.md: no row for ${from}`);
     for (const [, name = ''] of (await read(file)).matchAll(IMPORT)) {
-      const target = pathOf(name, file);
-      const owner = workspaceOf(target);
-      if (services.has(owner) && owner !== workspaceOf(file)) faults.add(`${file}: imports ${owner}`);
-      const to = apiPartOf(target);
+      const target = resolveImport(name, file);
+      const owner = getWorkspace(target);
+      if (services.has(owner) && owner !== getWorkspace(file)) problems.add(`${file}: imports ${owner}`);
+      const to = getApiModule(target);
       if (from === undefined || to === undefined || to === from) continue;
       if (Number(rows.get(to)) <= Number(rows.get(from)))
-        faults.add(`${file}: imports ${to}, which is not below ${from} in ${API}/README.md`);
+        problems.add(`${file}: imports ${to}, which is not below ${from} in ${API}/README.md`);
     }
   }
-  for (const file of files.filter((one) => /^(?:packages|services)\/[^/]+\/package\.json$/u.test(one))) {
+  for (const file of files.filter((candidate) =>
+    /^(?:packages|services)\/[^/]+\/package\.json$/u.test(candidate),
+  )) {
     const { dependencies, devDependencies } = JSON.parse(await read(file));
     for (const name of Object.keys({ ...dependencies, ...devDependencies })) {
-      const owner = workspaceOf(pathOf(name, file));
-      if (services.has(owner)) faults.add(`${file}: depends on ${owner}`);
+      const owner = getWorkspace(resolveImport(name, file));
+      if (services.has(owner)) problems.add(`${file}: depends on ${owner}`);
     }
   }
-  return [...faults];
+  return [...problems];
 }
 
 /** Maps each folder or file in the table's first column to its row number. */
@@ -45,14 +47,14 @@ function readRows(readme: string): ReadonlyMap<string, number> {
 }
 
 /** Resolves an import to a path. Any workspace package is assumed to be a service, which the caller then checks. */
-function pathOf(name: string, importer: string): string {
+function resolveImport(name: string, importer: string): string {
   return name.startsWith('.')
     ? path.posix.join(path.posix.dirname(importer), name)
     : name.replace(/^@colonnade\//u, 'services/');
 }
 
 /** Returns a file's workspace, such as `services/pillar-api`. */
-function workspaceOf(file: string): string {
+function getWorkspace(file: string): string {
   return file.split('/', 2).join('/');
 }
 
@@ -60,6 +62,6 @@ function workspaceOf(file: string): string {
  * Returns a file's top-level entry in pillar-api's sources, such as `http/` or `config.ts`, or undefined for other
  * files.
  */
-function apiPartOf(file: string): string | undefined {
+function getApiModule(file: string): string | undefined {
   return /^services\/pillar-api\/src\/([^/]+\/?)/u.exec(file)?.[1];
 }

@@ -10,38 +10,38 @@ export async function checkLinks(root: string, files: readonly string[]): Promis
     const text = await readFile(path.join(root, file), 'utf8');
     pages.set(file, text.replaceAll(/^ *```.*?^ *```$/gmsu, ''));
   }
-  const folders = new Set(files.flatMap(parentsOf));
-  const known = new Set(files);
+  const folders = new Set(files.flatMap(listParentFolders));
+  const knownFiles = new Set(files);
   const tests = new Set(files.filter((file) => file.endsWith('.test.ts')).map((file) => path.basename(file)));
   const missingTests = [...pages].flatMap(([file, text]) =>
     Array.from(text.matchAll(/`([\w./-]+\.test\.ts)`/gu), ([, name = '']) => name)
-      .filter((name) => !known.has(name) && !tests.has(path.basename(name)))
+      .filter((name) => !knownFiles.has(name) && !tests.has(path.basename(name)))
       .map((name) => `${file}: ${name}: no such test`),
   );
-  const follow = (file: string, link: string, folder: string): string[] => {
+  const checkLink = (file: string, link: string, folder: string): string[] => {
     const [to = '', heading] = link.split('#');
     const target = to === '' ? file : path.posix.join(folder, to).replace(/\/$/u, '');
-    if (!known.has(target) && !folders.has(target)) return [`${file}: ${link}: no such file`];
+    if (!knownFiles.has(target) && !folders.has(target)) return [`${file}: ${link}: no such file`];
     const page = pages.get(target);
-    const isThere = heading === undefined || page === undefined || anchorsOf(page).has(heading);
-    return isThere ? [] : [`${file}: ${link}: no such heading`];
+    const hasHeading = heading === undefined || page === undefined || anchorsOf(page).has(heading);
+    return hasHeading ? [] : [`${file}: ${link}: no such heading`];
   };
   const deadLinks = [...pages].flatMap(([file, text]) =>
     Array.from(text.matchAll(/\]\(([^)\s]+)\)/gu), ([, link = '']) => link)
       .filter((link) => !/^[a-z]+:/u.test(link))
-      .flatMap((link) => follow(file, link, path.posix.dirname(file))),
+      .flatMap((link) => checkLink(file, link, path.posix.dirname(file))),
   );
   for (const file of files.filter((name) => SOURCE.test(name))) {
     const text = await readFile(path.join(root, file), 'utf8');
     for (const [link] of text.matchAll(/\bdocs\/[\w/-]+\.md(?:#[\w-]+)?/gu))
-      deadLinks.push(...follow(file, link, '.'));
+      deadLinks.push(...checkLink(file, link, '.'));
   }
   return [...deadLinks, ...missingTests];
 }
 
-function parentsOf(file: string): string[] {
-  const parts = file.split('/').slice(0, -1);
-  return parts.map((_, index) => parts.slice(0, index + 1).join('/'));
+function listParentFolders(file: string): string[] {
+  const segments = file.split('/').slice(0, -1);
+  return segments.map((_, index) => segments.slice(0, index + 1).join('/'));
 }
 
 /** Returns the anchors that GitHub generates for a page's headings. */

@@ -4,7 +4,7 @@ import path from 'node:path';
 /** The sources of the services, and of the packages that run inside them. */
 const SERVICE_CODE =
   /^(?:services\/[^/]+|packages\/(?:audit|audit-webhook|bus|estate-store|identity|keyring|service-kit))\/src\/.*(?<!\.test)\.ts$/;
-const OWN_LOOP = /\bsetInterval\(|\bwhile \(![\w.?]*\.aborted\)/;
+const HANDWRITTEN_LOOP = /\bsetInterval\(|\bwhile \(![\w.?]*\.aborted\)/;
 
 /** The service kit itself, and loops that are tuned for speed. */
 const ALLOWED = [
@@ -19,13 +19,14 @@ const ALLOWED = [
 
 /** Finds loops and repeating timers in services that should be jobs instead. */
 export async function checkLoops(root: string, files: readonly string[]): Promise<string[]> {
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const file of files) {
-    if (!SERVICE_CODE.test(file) || ALLOWED.some((start) => file.startsWith(start))) continue;
+    if (!SERVICE_CODE.test(file) || ALLOWED.some((prefix) => file.startsWith(prefix))) continue;
     const lines = (await readFile(path.join(root, file), 'utf8')).split('\n');
     for (const [index, line] of lines.entries()) {
-      if (OWN_LOOP.test(line)) faults.push(`${file}:${index + 1}: make this a job in the service's jobs.ts`);
+      if (HANDWRITTEN_LOOP.test(line))
+        problems.push(`${file}:${index + 1}: make this a job in the service's jobs.ts`);
     }
   }
-  return faults;
+  return problems;
 }

@@ -7,13 +7,13 @@ const machinePath =
 
 /** Finds machine-specific paths in all files except binary ones. */
 export async function checkMachinePaths(root: string, files: readonly string[]): Promise<string[]> {
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const file of files) {
     const text = await readFile(path.join(root, file), 'utf8');
     if (text.includes('\0')) continue;
     for (const [index, line] of text.split('\n').entries()) {
-      for (const [found] of line.matchAll(machinePath)) faults.push(`${file}:${index + 1}: ${found}`);
+      for (const [match] of line.matchAll(machinePath)) problems.push(`${file}:${index + 1}: ${match}`);
     }
   }
-  return faults;
+  return problems;
 }

@@ -6,12 +6,13 @@ const SPREAD_LITERAL = /\.\.\.\(?\{(?: |$)/u;
 
 /** Finds object literals that are spread into another object just to keep the formatter from breaking the line. */
 export async function checkPackedLines(root: string, files: readonly string[]): Promise<string[]> {
-  const faults: string[] = [];
-  for (const file of files.filter((one) => /\.(?:tsx?|mjs)$/u.test(one))) {
+  const problems: string[] = [];
+  for (const file of files.filter((candidate) => /\.(?:tsx?|mjs)$/u.test(candidate))) {
     const lines = (await readFile(path.join(root, file), 'utf8')).split('\n');
     for (const [index, line] of lines.entries()) {
-      if (SPREAD_LITERAL.test(line)) faults.push(`${file}:${index + 1}: write these fields without a spread`);
+      if (SPREAD_LITERAL.test(line))
+        problems.push(`${file}:${index + 1}: write these fields without a spread`);
     }
   }
-  return faults;
+  return problems;
 }

@@ -20,7 +20,7 @@ def count() -> int:
 
 test('new Python files are linted, new sources are type-checked, and exempt files are left alone', async () => {
   await using dir = await tempDir('python checks');
-  const good = {
+  const validFiles = {
     'infra/salt/pyproject.toml': await readFile(
       new URL('../../infra/salt/pyproject.toml', import.meta.url),
       'utf8',
@@ -37,10 +37,10 @@ test('new Python files are linted, new sources are type-checked, and exempt file
     }
     return (await checkPython(dir.path, Object.keys(files))).join('\n');
   };
-  assert.equal(await check(good), '');
+  assert.equal(await check(validFiles), '');
 
   const report = await check({
-    ...good,
+    ...validFiles,
     'scripts/checks/python-exempt.txt': `${LIB}/old.py\ngone.py\n`,
     'test/salt/unused.py': 'import os\n',
     [`${LIB}/untyped.py`]: UNTYPED,

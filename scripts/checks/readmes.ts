@@ -1,7 +1,7 @@
 export function checkReadmes(files: readonly string[]): string[] {
-  const all = new Set(files);
+  const knownFiles = new Set(files);
   const folders = new Set(files.flatMap((file) => /^(?:packages|services)\/[^/]+(?=\/)/.exec(file) ?? []));
   return [...folders]
-    .filter((folder) => !all.has(`${folder}/README.md`))
+    .filter((folder) => !knownFiles.has(`${folder}/README.md`))
     .map((folder) => `${folder}: no README.md`);
 }

@@ -6,11 +6,11 @@ export async function checkReference(
   root: string,
   files: Readonly<Record<string, () => string | Promise<string>>>,
 ): Promise<string[]> {
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const [file, render] of Object.entries(files)) {
-    const at = path.join(root, file);
-    const isFresh = existsSync(at) && readFileSync(at, 'utf8') === (await render());
-    if (!isFresh) faults.push(`${file} is stale: run npm run generate`);
+    const fullPath = path.join(root, file);
+    const isFresh = existsSync(fullPath) && readFileSync(fullPath, 'utf8') === (await render());
+    if (!isFresh) problems.push(`${file} is stale: run npm run generate`);
   }
-  return faults;
+  return problems;
 }

@@ -37,9 +37,9 @@ test('finds every kind of test that no script runs', { skip }, async () => {
     'test/runner.ts': "import { run } from 'node:test';",
   };
   await using tree = await fixtureTree(files);
-  const faults = await checkTestsRun(tree.root, Object.keys(files));
+  const problems = await checkTestsRun(tree.root, Object.keys(files));
   assert.deepEqual(
-    faults.map((fault) => fault.split(':')[0]),
+    problems.map((problem) => problem.split(':')[0]),
     Object.keys(overlooked),
   );
 });

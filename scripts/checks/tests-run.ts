@@ -25,13 +25,14 @@ export async function checkTestsRun(root: string, files: readonly string[]): Pro
   const isStarted = (file: string) => {
     const { name, base } = path.posix.parse(file);
     const quotes = [`'${name}'`, `'${base}'`, `/${base}'`];
-    const isNearby = (one: string) => file.startsWith(`${path.posix.dirname(one)}/`);
+    const isNearby = (loadedFile: string) => file.startsWith(`${path.posix.dirname(loadedFile)}/`);
     return [...loaded].some(
-      (one) => isNearby(one) && quotes.some((quote) => modules.textOf(one).includes(quote)),
+      (loadedFile) =>
+        isNearby(loadedFile) && quotes.some((quote) => modules.textOf(loadedFile).includes(quote)),
     );
   };
 
-  const findFault = (file: string): string | undefined => {
+  const findProblem = (file: string): string | undefined => {
     if (!SCRIPT.test(file)) {
       const isTest =
         NAMED_LIKE_TEST.test(file) || (file.endsWith('.py') && PYTHON_TEST.test(modules.textOf(file)));
@@ -45,7 +46,7 @@ export async function checkTestsRun(root: string, files: readonly string[]): Pro
   };
 
   return files.flatMap((file) => {
-    const fault = loaded.has(file) ? undefined : findFault(file);
-    return fault === undefined ? [] : [`${file}: ${fault}`];
+    const problem = loaded.has(file) ? undefined : findProblem(file);
+    return problem === undefined ? [] : [`${file}: ${problem}`];
   });
 }

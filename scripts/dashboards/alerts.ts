@@ -1,15 +1,18 @@
 import { HEALTH_CHECKS, type HealthCheck } from '../../packages/contracts/src/health/checks.ts';
 
-const MARK = '  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.\n';
+const GENERATED_MARKER =
+  '  # "npm run generate" writes the rest, from packages/contracts/src/health/checks.ts.\n';
 
 /** Appends each health check's alert to the handwritten rules. */
 export function withHealthAlerts(rules: string): string {
-  const [written = ''] = rules.split(MARK);
-  const added = Object.entries<HealthCheck>(HEALTH_CHECKS).map(([name, check]) => ruleOf(name, check));
-  return `${written}${MARK}  - name: colonnade-health\n    rules:\n${added.join('')}`;
+  const [handwritten = ''] = rules.split(GENERATED_MARKER);
+  const added = Object.entries<HealthCheck>(HEALTH_CHECKS).map(([name, check]) =>
+    formatAlertRule(name, check),
+  );
+  return `${handwritten}${GENERATED_MARKER}  - name: colonnade-health\n    rules:\n${added.join('')}`;
 }
 
-function ruleOf(name: string, { alert, summary, rule }: HealthCheck): string {
+function formatAlertRule(name: string, { alert, summary, rule }: HealthCheck): string {
   const condition =
     rule?.expr ?? `max by (about) (colonnade_health_problem{check="${name}"})\n        for: 2m`;
   return `      - alert: ${alert}

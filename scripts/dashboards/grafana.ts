@@ -17,19 +17,24 @@ const datasource = { type: 'prometheus', uid: '$datasource' };
 const COLUMNS = 24;
 
 /** Charts a counter's rate per second, with one line for each value of a label. */
-export function rate(title: string, counter: string, by: string): Panel {
-  return { title, unit: 'ops', by, expr: `sum by (${by}) (rate(${counter}[$__rate_interval]))` };
+export function rate(title: string, counter: string, groupBy: string): Panel {
+  return {
+    title,
+    unit: 'ops',
+    by: groupBy,
+    expr: `sum by (${groupBy}) (rate(${counter}[$__rate_interval]))`,
+  };
 }
 
 /** Charts the 99th percentile of a histogram in seconds, with one line for each value of a label. */
-export function p99(title: string, histogram: string, by: string): Panel {
-  const expr = `histogram_quantile(0.99, sum by (le, ${by}) (rate(${histogram}_bucket[$__rate_interval])))`;
-  return { title: `${title}, p99`, unit: 's', by, expr };
+export function p99(title: string, histogram: string, groupBy: string): Panel {
+  const expr = `histogram_quantile(0.99, sum by (le, ${groupBy}) (rate(${histogram}_bucket[$__rate_interval])))`;
+  return { title: `${title}, p99`, unit: 's', by: groupBy, expr };
 }
 
 /** Charts a gauge's maximum across replicas, with one line for each value of a label. */
-export function highest(title: string, gauge: string, by: string, unit: string): Panel {
-  return { title, unit, by, expr: `max by (${by}) (${gauge})` };
+export function highest(title: string, gauge: string, groupBy: string, unit: string): Panel {
+  return { title, unit, by: groupBy, expr: `max by (${groupBy}) (${gauge})` };
 }
 
 /** Builds the JSON file that Grafana imports. */
@@ -46,12 +51,12 @@ export function dashboardText(name: string, panels: readonly Panel[]): string {
     templating: {
       list: [{ name: 'datasource', label: 'Prometheus', type: 'datasource', query: 'prometheus' }],
     },
-    panels: layOut(panels).map((panel, index) => ({ id: index + 1, ...panel })),
+    panels: layOutPanels(panels).map((panel, index) => ({ id: index + 1, ...panel })),
   };
   return `${JSON.stringify(dashboard, undefined, 2)}\n`;
 }
 
-function layOut(panels: readonly Panel[]): object[] {
+function layOutPanels(panels: readonly Panel[]): object[] {
   const placed: object[] = [];
   let [x, y, bottom] = [0, 0, 0];
   for (const panel of panels) {
@@ -68,7 +73,7 @@ function layOut(panels: readonly Panel[]): object[] {
   return placed;
 }
 
-function render({ title, description, unit, expr, by, colors, noValue }: Panel): object {
+function render({ title, description, unit, expr, by: groupBy, colors, noValue }: Panel): object {
   const steps = Object.entries({ green: null, ...colors }).map(([color, value]) => ({ color, value }));
   const style = colors ? { thresholds: { mode: 'absolute', steps } } : { custom: { fillOpacity: 10 } };
   return {
@@ -78,7 +83,7 @@ function render({ title, description, unit, expr, by, colors, noValue }: Panel):
     datasource,
     fieldConfig: { defaults: { unit, min: 0, noValue, ...style }, overrides: [] },
     targets: [
-      { refId: 'A', datasource, expr, ...(colors ? { instant: true } : { legendFormat: `{{${by}}}` }) },
+      { refId: 'A', datasource, expr, ...(colors ? { instant: true } : { legendFormat: `{{${groupBy}}}` }) },
     ],
   };
 }

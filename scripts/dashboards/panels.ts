@@ -1,12 +1,12 @@
 import { highest, type Panel, p99, rate } from './grafana.ts';
 
-const OURS = '{job=~"colonnade.*"}';
+const JOB_SELECTOR = '{job=~"colonnade.*"}';
 
 /** Counts findings once, however many processes report them. Without a running examiner, it has no value. */
 const countFindings = (series: string): string =>
   `count(max by (check, about) (${series})) or 0 * max(colonnade_health_examinations_total > 0)`;
 
-const HEALTH: readonly Panel[] = [
+const HEALTH_PANELS: readonly Panel[] = [
   {
     row: 'Current health',
     title: 'Failing now',
@@ -29,7 +29,7 @@ const HEALTH: readonly Panel[] = [
   {
     title: 'Processes down',
     description: 'Processes that Prometheus cannot scrape.',
-    expr: `sum(1 - up${OURS})`,
+    expr: `sum(1 - up${JOB_SELECTOR})`,
     colors: { red: 1 },
   },
   {
@@ -47,7 +47,7 @@ const HEALTH: readonly Panel[] = [
   },
 ].map((state) => ({ unit: 'short', by: '', noValue: 'Unknown', ...state }));
 
-const EVENTS: readonly Panel[] = [
+const EVENT_PANELS: readonly Panel[] = [
   {
     row: 'Events by service',
     ...rate('Published', 'colonnade_api_events_published_total', 'publisher'),
@@ -72,8 +72,8 @@ const EVENTS: readonly Panel[] = [
 /** The charts of each dashboard, laid out three per row. */
 export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
   overview: [
-    ...HEALTH,
-    ...EVENTS,
+    ...HEALTH_PANELS,
+    ...EVENT_PANELS,
     {
       row: 'Pillars, audit and expirations',
       ...rate('Merges', 'colonnade_merger_requests_total{code="ok"}', 'instance'),
@@ -99,9 +99,9 @@ export const DASHBOARDS: Readonly<Record<string, readonly Panel[]>> = {
     ),
   ],
   services: [
-    { ...rate('Processor', `process_cpu_seconds_total${OURS}`, 'service'), unit: 'percentunit' },
-    highest('Memory', `process_resident_memory_bytes${OURS}`, 'service', 'bytes'),
-    highest('Event loop lag, p99', `nodejs_eventloop_lag_p99_seconds${OURS}`, 'service', 's'),
+    { ...rate('Processor', `process_cpu_seconds_total${JOB_SELECTOR}`, 'service'), unit: 'percentunit' },
+    highest('Memory', `process_resident_memory_bytes${JOB_SELECTOR}`, 'service', 'bytes'),
+    highest('Event loop lag, p99', `nodejs_eventloop_lag_p99_seconds${JOB_SELECTOR}`, 'service', 's'),
     p99('pillar-api: requests', 'colonnade_api_http_request_seconds', 'route'),
     p99('pillar-merger: store reads', 'colonnade_merger_estate_read_seconds', 'instance'),
     rate('pillar-merger: cache misses', 'colonnade_merger_estate_pieces_total', 'instance'),

@@ -72,20 +72,30 @@ const STREAMS: readonly (readonly [string, string, string])[] = [
 ];
 
 export function busPage(): string {
-  const events = [
+  const eventRows = [
     ...EVENT_TYPES.map((type) => [type, 'pillar-api'] as const),
     ...GENERATION_EVENT_TYPES.map((type) => [type, 'hook-runner'] as const),
     ...KEY_EVENT_TYPES.map((type) => [type, 'crypto-kms'] as const),
     ...TLS_EVENT_TYPES.map((type) => [type, 'tls-rotator'] as const),
     [AUDIT_ALERT, 'audit-sink'] as const,
-  ].map(([type, by]) => [code(cloudEventType(type)), code(eventSubject(type)), by, fieldsOf(type)]);
+  ].map(([type, publisher]) => [
+    code(cloudEventType(type)),
+    code(eventSubject(type)),
+    publisher,
+    formatEventFields(type),
+  ]);
   return page(
     'NATS subjects',
     'Each service has its own NATS user, with only the permissions that its subjects require. The full permissions are in `infra/nats/colonnade.conf`, and the schema of every message is in `packages/contracts/asyncapi.generated.json`.',
     '## Streams',
     table(
       ['stream', 'subjects', 'holds', 'consumers'],
-      STREAMS.map(([stream, subjects, holds]) => [code(stream), code(subjects), holds, consumersOf(stream)]),
+      STREAMS.map(([stream, subjects, contents]) => [
+        code(stream),
+        code(subjects),
+        contents,
+        formatConsumers(stream),
+      ]),
     ),
     '## Requests',
     "Some requests need a grant, which is a single-use token signed with a key derived from the user's API token.",
@@ -104,17 +114,17 @@ export function busPage(): string {
     `hook-runners [share hooks](hook-runner.md#hooks-on-standbys) on ${code(hookRunnerSubject('ADDRESS'))}.`,
     '## Events',
     'Fields marked `?` are optional, and later releases may add more. See the AsyncAPI document for the type of each field.',
-    table(['type', 'subject', 'published by', 'fields of `data`'], events),
+    table(['type', 'subject', 'published by', 'fields of `data`'], eventRows),
   );
 }
 
-function fieldsOf(type: AnyEventType): string {
+function formatEventFields(type: AnyEventType): string {
   return Object.entries(EVENT_DATA[type].shape)
     .map(([name, field]) => code(field.type === 'optional' ? `${name}?` : name))
     .join(', ');
 }
 
-function consumersOf(stream: string): string {
+function formatConsumers(stream: string): string {
   return CONSUMERS.filter((consumer) => consumer.stream === stream)
     .map(({ durable, user }) => `${code(durable)} (${user})`)
     .join(', ');

@@ -2,7 +2,12 @@ import { CHECKS } from '../../services/pillar-api/src/pipeline/checks/list.ts';
 import { DOORS, type DoorRules } from '../../services/pillar-api/src/pipeline/doors.ts';
 import { page, table } from './markdown.ts';
 
-const WORDS = { refuse: 'refused', warn: 'a warning', report: 'allowed', skip: 'not checked' } as const;
+const VERDICT_LABELS = {
+  refuse: 'refused',
+  warn: 'a warning',
+  report: 'allowed',
+  skip: 'not checked',
+} as const;
 const COLUMNS = ['references', 'schemas', 'certificates'];
 
 type Trait = Exclude<keyof DoorRules, 'changes' | 'except' | 'saltNames' | 'isAutomatic'>;
@@ -19,23 +24,23 @@ const TRAITS: Readonly<Record<Trait | NonNullable<DoorRules['saltNames']>, strin
     'the events of rule-based members come before those of deleted collections and pillars',
 };
 
-const PROTECTED: Readonly<Record<string, string>> = {
+const PROTECTION_NOTES: Readonly<Record<string, string>> = {
   task: 'to live tasks, and to the defaults of users who are trusted with tasks',
   settings:
     'only to a protection and its `--via` repository. Purging waits until emergency changes to the pillar are acknowledged',
 };
 
-function findsOf(name: string): string {
-  const check = CHECKS.find((one) => one.name === name);
+function describeCheck(name: string): string {
+  const check = CHECKS.find((candidate) => candidate.name === name);
   if (check === undefined) throw new Error(`doors.ts makes an exception for ${name}, which is not a check`);
   return check.finds;
 }
 
 /** Describes what the columns don't show. */
-function describeRest({ except = {}, saltNames, ...traits }: DoorRules): string[] {
+function describeOtherDifferences({ except = {}, saltNames, ...traits }: DoorRules): string[] {
   const others = Object.entries(except).filter(([name]) => !COLUMNS.includes(name));
   return [
-    ...others.map(([name, verdict = 'refuse']) => `${findsOf(name)} is ${WORDS[verdict]}`),
+    ...others.map(([name, verdict = 'refuse']) => `${describeCheck(name)} is ${VERDICT_LABELS[verdict]}`),
     ...Object.entries(TRAITS).flatMap(([trait, text]) =>
       trait in traits || trait === saltNames ? text : [],
     ),
@@ -43,18 +48,18 @@ function describeRest({ except = {}, saltNames, ...traits }: DoorRules): string[
 }
 
 export function checksPage(): string {
-  const rows = Object.entries(DOORS).map(([door, rules]) => [
+  const rows = Object.entries(DOORS).map(([entryPoint, rules]) => [
     rules.changes,
-    ...COLUMNS.map((name) => WORDS[rules.except?.[name] ?? 'refuse']),
-    PROTECTED[door] ?? (rules.isAutomatic ? 'no' : 'yes'),
-    describeRest(rules).join('; '),
+    ...COLUMNS.map((name) => VERDICT_LABELS[rules.except?.[name] ?? 'refuse']),
+    PROTECTION_NOTES[entryPoint] ?? (rules.isAutomatic ? 'no' : 'yes'),
+    describeOtherDifferences(rules).join('; '),
   ]);
   return page(
     'Which changes are checked',
     'Every change goes through the same checks, whichever command makes it. In this order, they look for:',
-    CHECKS.map(({ finds }, at) => `${at + 1}. ${finds}`).join('\n'),
+    CHECKS.map(({ finds }, index) => `${index + 1}. ${finds}`).join('\n'),
     'This table shows what happens when a change would break a [reference](../pillars/effects.md#writes-that-break-references), violate a [schema](../pillars/schemas.md), or request a [certificate](../pillars/generated.md#certificates) that the CA would not sign for one of the affected minions. Only new problems count. The checks also take into account any memberships that rules would assign as a result of the change.',
-    table(['change', ...COLUMNS.map(findsOf), 'protections apply', 'other differences'], rows),
+    table(['change', ...COLUMNS.map(describeCheck), 'protections apply', 'other differences'], rows),
     "No change can give a minion outside a protection [a protected minion's certificate name](../pillars/generated.md#certificates).",
     'Some problems are allowed so that you can work in steps. For example, a script can add a minion before its pillars, and you can import an exported estate even if it already had problems. Use `colonnade health` to find broken references and missing certificates, and `colonnade plan --check` to find schema violations.',
     '`--force` allows broken references and certificates that the CA refuses. It requires `pillar:write` for every name in the scope, because a minion whose merge fails gets no pillar at all. `--emergency` also allows schema violations. Neither option overrides the checks in `apply`. A proposal is checked like the change it contains, once when it is proposed and again when it is applied.',

@@ -16,11 +16,11 @@ export function commandsPage(): string {
   return page(
     'Commands',
     "Run `colonnade COMMAND --help` for a command's options and examples. See [The command line](../pillars/command-line.md) for profiles, output formats and how to refer to a pillar.",
-    ...Object.entries(TASKS).flatMap(([task, words]) => [
+    ...Object.entries(TASKS).flatMap(([task, firstWords]) => [
       `## ${task}`,
       table(
         ['command', 'what it does'],
-        words.flatMap((word) => COMMANDS.filter(({ path }) => path[0] === word)).map(row),
+        firstWords.flatMap((word) => COMMANDS.filter(({ path }) => path[0] === word)).map(toRow),
       ),
     ]),
     '## Exit codes',
@@ -30,12 +30,12 @@ export function commandsPage(): string {
   );
 }
 
-function row(command: Command): readonly string[] {
-  const args = Object.entries(command.args).map(([name, spec]) => argumentText(name, spec));
+function toRow(command: Command): readonly string[] {
+  const args = Object.entries(command.args).map(([name, spec]) => formatArgument(name, spec));
   return [code(['colonnade', ...command.path, ...args].join(' ')), command.summary];
 }
 
-function argumentText(name: string, { optional, repeat }: ArgumentSpec): string {
+function formatArgument(name: string, { optional, repeat }: ArgumentSpec): string {
   const text = `${name.toUpperCase()}${repeat ? '…' : ''}`;
   return optional ? `[${text}]` : text;
 }

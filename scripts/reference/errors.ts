@@ -7,7 +7,7 @@ import { code, commentsOf, page, table } from './markdown.ts';
 const source = new URL('../../packages/contracts/src/errors.ts', import.meta.url);
 const reasonsSource = new URL('error-reasons.ts', source);
 
-function reasonsTable(): string {
+function renderReasonsTable(): string {
   const meanings = commentsOf(reasonsSource, Object.keys(ERROR_REASONS));
   const rows = Object.entries(ERROR_REASONS).map(([name, fields]) => [
     code(name),
@@ -37,7 +37,7 @@ export function errorsPage(): string {
     '## Reasons',
     'One code can have several causes, so a problem document may also have a `reason`, and `details` that belong to that reason. Both are stable. Use them instead of matching the text in `detail`, which is written for people and may be reworded. With `--json`, the CLI prints the problem document on standard error.',
     'Later releases add reasons and fields, and releases before 0.4.0 send neither. If the reason is absent or unknown to you, fall back on the code.',
-    reasonsTable(),
+    renderReasonsTable(),
     '`protections` is a list of strings, and every other field is a string. `summary` is the message without its advice about flags or requests, for clients that offer neither.',
   );
 }

@@ -2,7 +2,7 @@ import { EVIDENCE, HEALTH_CHECKS, type HealthCheck, quantity } from '../../packa
 import { CHECKS } from '../../services/pillar-api/src/health/list.ts';
 import { code, page, table } from './markdown.ts';
 
-const SPANS = [
+const TIME_UNITS = [
   ['day', 86_400_000],
   ['hour', 3_600_000],
   ['minute', 60_000],
@@ -14,7 +14,7 @@ export function healthPage(): string {
     code(name),
     code(alert),
     when.replaceAll(/\{(\w+)\}/gu, (_, limit: string) => describeLimit(limit, limits?.[limit])),
-    needs.map((one) => EVIDENCE[one]).join(', '),
+    needs.map((evidence) => EVIDENCE[evidence]).join(', '),
   ]);
   const warnings = CHECKS.flatMap(({ name, warnsWhen }) => (warnsWhen ? [[code(name), warnsWhen]] : []));
   return page(
@@ -31,6 +31,6 @@ function describeLimit(name: string, value: number | undefined): string {
     throw new Error(`a health check's description names ${name}, which is not among its limits`);
   if (name.endsWith('Share')) return `${Math.round(100 * value)}%`;
   if (name.endsWith('Bytes')) return `${value / 1024 ** 3} GiB`;
-  const span = name.endsWith('Ms') && SPANS.find(([, ms]) => value % ms === 0);
-  return span ? quantity(value / span[1], span[0]) : value.toLocaleString('en-US');
+  const unit = name.endsWith('Ms') && TIME_UNITS.find(([, ms]) => value % ms === 0);
+  return unit ? quantity(value / unit[1], unit[0]) : value.toLocaleString('en-US');
 }

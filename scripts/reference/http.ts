@@ -39,8 +39,8 @@ export function httpPage(): string {
       return { tag: operation.tags[0] ?? '', text: renderOperation(name, operation) };
     }),
   );
-  const sections = [...Map.groupBy(operations, ({ tag }) => tag)].map(([tag, some]) =>
-    [`## ${tag}`, ...some.map(({ text }) => text)].join('\n\n'),
+  const sections = [...Map.groupBy(operations, ({ tag }) => tag)].map(([tag, tagOperations]) =>
+    [`## ${tag}`, ...tagOperations.map(({ text }) => text)].join('\n\n'),
   );
   return page(
     'HTTP operations',
@@ -49,32 +49,34 @@ export function httpPage(): string {
     '## Permissions',
     table(
       ['permission', 'roles'],
-      PERMISSIONS.map((permission) => [code(permission), rolesWith(permission).join(', ')]),
+      PERMISSIONS.map((permission) => [code(permission), listRolesWith(permission).join(', ')]),
     ),
     'Only [workloads](../automation/identities.md) have the permissions `identity:…` and `event:…`.',
     ...sections,
   );
 }
 
-function rolesWith(permission: (typeof PERMISSIONS)[number]): string[] {
-  return Object.entries(ROLE_PERMISSIONS).flatMap(([role, has]) => (has.includes(permission) ? [role] : []));
+function listRolesWith(permission: (typeof PERMISSIONS)[number]): string[] {
+  return Object.entries(ROLE_PERMISSIONS).flatMap(([role, permissions]) =>
+    permissions.includes(permission) ? [role] : [],
+  );
 }
 
 function renderOperation(name: string, operation: Operation): string {
-  const fields = fieldsOf(operation);
+  const fields = listFields(operation);
   const rows = fields.map((field) => [
     `${code(field.name)}${field.inQuery ? ' (query)' : ''}`,
-    `${kindOf(field.schema)}${field.required ? ', required' : ''}`,
+    `${describeSchema(field.schema)}${field.required ? ', required' : ''}`,
     field.text,
   ]);
   return [
     `### ${name}`,
-    `${operation.summary.replace(/\.?$/u, '.')} ${operation.description}${auditOf(name)}`,
+    `${operation.summary.replace(/\.?$/u, '.')} ${operation.description}${describeAudit(name)}`,
     ...(rows.length === 0 ? [] : [table(['field', 'kind', 'meaning'], rows)]),
   ].join('\n\n');
 }
 
-function auditOf(name: string): string {
+function describeAudit(name: string): string {
   const [method = '', route = ''] = name.split(' ');
   const params = Object.fromEntries([...route.matchAll(/:(\w+)/gu)].map(([, param]) => [param ?? '', 'x']));
   const { verb, objectRef } = describeRequest({ method, route, params, query: {} });
@@ -83,30 +85,30 @@ function auditOf(name: string): string {
   return ` *Audit: \`${verb}\` \`${subresource === undefined ? resource : `${resource}/${subresource}`}\`.*`;
 }
 
-function fieldsOf({ parameters = [], requestBody }: Operation): Field[] {
-  const inQuery = parameters
+function listFields({ parameters = [], requestBody }: Operation): Field[] {
+  const queryFields = parameters
     .filter((parameter) => parameter.in === 'query')
     .map(({ description: text = '', ...parameter }) => ({ ...parameter, text, inQuery: true }));
   const body = requestBody?.content['application/json']?.schema;
-  const inBody = Object.entries(body?.properties ?? {}).map(([name, schema]) => ({
+  const bodyFields = Object.entries(body?.properties ?? {}).map(([name, schema]) => ({
     name,
     schema,
     inQuery: false,
     text: schema.description ?? '',
     required: body?.required?.includes(name) === true,
   }));
-  return [...inQuery, ...inBody];
+  return [...queryFields, ...bodyFields];
 }
 
 /** Summarizes a schema in a few words, such as `1 to 500`. */
-function kindOf(schema: Schema): string {
+function describeSchema(schema: Schema): string {
   if (schema.$ref !== undefined) return 'object';
-  if (schema.anyOf !== undefined) return [...new Set(schema.anyOf.map(kindOf))].join(' or ');
+  if (schema.anyOf !== undefined) return [...new Set(schema.anyOf.map(describeSchema))].join(' or ');
   if (schema.enum !== undefined) return schema.enum.map((value) => code(String(value))).join(', ');
   if (schema.const !== undefined) return code(String(schema.const));
   const { type, items, minimum, maximum, maxItems } = schema;
   if (type === 'array') {
-    return `list of ${items === undefined ? 'any' : kindOf(items)}${maxItems === undefined ? '' : `, up to ${maxItems}`}`;
+    return `list of ${items === undefined ? 'any' : describeSchema(items)}${maxItems === undefined ? '' : `, up to ${maxItems}`}`;
   }
   if (maximum === Number.MAX_SAFE_INTEGER)
     return minimum === -maximum ? 'integer' : `integer from ${minimum}`;

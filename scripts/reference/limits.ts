@@ -7,7 +7,7 @@ export function limitsPage(): string {
   const meanings = commentsOf(source, Object.keys(LIMITS));
   const rows = Object.entries(LIMITS).map(([name, value]) => [
     meanings.get(name) ?? '',
-    readable(name, value),
+    formatLimit(name, value),
     code(name),
   ]);
   return page(
@@ -18,7 +18,7 @@ export function limitsPage(): string {
   );
 }
 
-function readable(name: string, value: number): string {
+function formatLimit(name: string, value: number): string {
   if (name.endsWith('Bytes')) {
     const unit = value % 2 ** 20 === 0 ? 'MiB' : value % 1024 === 0 ? 'KiB' : 'bytes';
     return `${(value / { MiB: 2 ** 20, KiB: 1024, bytes: 1 }[unit]).toLocaleString('en')} ${unit}`;

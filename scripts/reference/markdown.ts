@@ -2,8 +2,8 @@ import { readFileSync } from 'node:fs';
 
 /** A Markdown table; a `|` within a cell is escaped. */
 export function table(titles: readonly string[], rows: readonly (readonly string[])[]): string {
-  const line = (cells: readonly string[]) => `| ${cells.map(escapeCell).join(' | ')} |`;
-  return [line(titles), `|${' --- |'.repeat(titles.length)}`, ...rows.map(line)].join('\n');
+  const formatRow = (cells: readonly string[]) => `| ${cells.map(escapeCell).join(' | ')} |`;
+  return [formatRow(titles), `|${' --- |'.repeat(titles.length)}`, ...rows.map(formatRow)].join('\n');
 }
 
 function escapeCell(text: string): string {
@@ -27,9 +27,9 @@ export function commentsOf(file: URL, names: readonly string[]): ReadonlyMap<str
   const text = readFileSync(file, 'utf8');
   return new Map(
     names.map((name) => {
-      const above = new RegExp(String.raw`/\*\* ([^\n]*) \*/\n\s*(?:${name}:|'${name}',)`, 'u').exec(text);
-      if (above?.[1] === undefined) throw new Error(`${file.pathname}: ${name} has no one-line comment`);
-      return [name, above[1]];
+      const match = new RegExp(String.raw`/\*\* ([^\n]*) \*/\n\s*(?:${name}:|'${name}',)`, 'u').exec(text);
+      if (match?.[1] === undefined) throw new Error(`${file.pathname}: ${name} has no one-line comment`);
+      return [name, match[1]];
     }),
   );
 }

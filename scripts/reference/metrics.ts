@@ -24,7 +24,7 @@ const SOURCES: Readonly<Record<string, Register>> = {
 export function metricsPage(): string {
   const sections = Object.entries(SOURCES).flatMap(([name, register]) => [
     `## ${name}`,
-    table(['metric', 'kind', 'labels', 'meaning'], rowsOf(register)),
+    table(['metric', 'kind', 'labels', 'meaning'], collectMetricRows(register)),
   ]);
   return page(
     'Metrics',
@@ -34,28 +34,28 @@ export function metricsPage(): string {
 }
 
 /** Returns a row for each metric that a service registers, in order. */
-function rowsOf(register: Register): string[][] {
+function collectMetricRows(register: Register): string[][] {
   const rows: string[][] = [];
-  const real = createMetrics('reference');
-  const noting =
+  const realMetrics = createMetrics('reference');
+  const withRecording =
     <A extends readonly [string, string, readonly string[], ...unknown[]], R>(
       kind: string,
-      make: (...args: A) => R,
+      create: (...args: A) => R,
     ) =>
     (...args: A): R => {
       const [name, help, labels] = args;
       rows.push([code(`colonnade_${name}`), kind, labels.map(code).join(', '), help.replace(/\.?$/u, '')]);
       // `createMetrics` has already registered the metrics of flows.
-      return name.startsWith('flow_') ? (undefined as R) : make(...args);
+      return name.startsWith('flow_') ? (undefined as R) : create(...args);
     };
   const metrics = {
-    ...real,
-    counter: noting('counter', real.counter),
-    gauge: noting('gauge', real.gauge),
-    histogram: noting('histogram', real.histogram),
+    ...realMetrics,
+    counter: withRecording('counter', realMetrics.counter),
+    gauge: withRecording('gauge', realMetrics.gauge),
+    histogram: withRecording('histogram', realMetrics.histogram),
   } as Metrics;
-  register(silent, metrics);
+  register(silentLogger, metrics);
   return rows;
 }
 
-const silent = new Proxy({}, { get: () => () => undefined }) as Logger;
+const silentLogger = new Proxy({}, { get: () => () => undefined }) as Logger;

@@ -24,10 +24,10 @@ export function settingsPage(): string {
   const shared = rows.filter(({ services }) => services.length > 1);
   const required = rows.filter((row) => row.required);
   const sections = Object.keys(SERVICE_SETTINGS).map((service) => {
-    const own = rows.filter(({ services }) => services.length === 1 && services[0] === service);
+    const serviceRows = rows.filter(({ services }) => services.length === 1 && services[0] === service);
     return `## ${service}\n\n${table(
       ['variable', 'default', 'meaning'],
-      own.map(({ cells }) => cells),
+      serviceRows.map(({ cells }) => cells),
     )}`;
   });
   return page(
@@ -42,7 +42,7 @@ export function settingsPage(): string {
     '## Shared by several services',
     table(
       ['variable', 'default', 'meaning', 'services'],
-      shared.map(({ cells, services }) => [...cells, servicesText(services)]),
+      shared.map(({ cells, services }) => [...cells, formatServices(services)]),
     ),
     ...sections,
   );
@@ -51,10 +51,10 @@ export function settingsPage(): string {
 function collectRows(): Row[] {
   const rows = new Map<string, Row>();
   for (const [service, settings] of Object.entries(SERVICE_SETTINGS)) {
-    for (const one of Object.values(settings)) {
-      const cells = cellsOf(one, service);
+    for (const setting of Object.values(settings)) {
+      const cells = toCells(setting, service);
       const key = cells.join('\n');
-      const row = rows.get(key) ?? { cells, required: isRequired(one), services: [] };
+      const row = rows.get(key) ?? { cells, required: isRequired(setting), services: [] };
       row.services.push(service);
       rows.set(key, row);
     }
@@ -63,16 +63,17 @@ function collectRows(): Row[] {
 }
 
 /** Replaces the service's name in the help text, so that all services can share one row. */
-function cellsOf(one: Setting<unknown>, service: string): readonly string[] {
-  const name = one.secret ? `\`${one.env}_FILE\` or \`${one.env}\`` : code(one.env);
-  const fallback = one.fallback !== undefined ? code(one.fallback) : isRequired(one) ? 'required' : 'unset';
-  return [name, fallback, one.help.replace(code(service), 'with the name of the service')];
+function toCells(setting: Setting<unknown>, service: string): readonly string[] {
+  const name = setting.secret ? `\`${setting.env}_FILE\` or \`${setting.env}\`` : code(setting.env);
+  const fallback =
+    setting.fallback !== undefined ? code(setting.fallback) : isRequired(setting) ? 'required' : 'unset';
+  return [name, fallback, setting.help.replace(code(service), 'with the name of the service')];
 }
 
 function isRequired({ fallback, optional }: Setting<unknown>): boolean {
   return fallback === undefined && !optional;
 }
 
-function servicesText(services: readonly string[]): string {
+function formatServices(services: readonly string[]): string {
   return services.length === Object.keys(SERVICE_SETTINGS).length ? 'all' : services.join(', ');
 }

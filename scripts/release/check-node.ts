@@ -17,7 +17,7 @@ export async function checkNodePins(
       return `could not find out whether Node.js ${version} is the newest for ${platform}. Try: npm view ${name} versions`;
     const sameMajor = new RegExp(`^${Number.parseInt(version, 10)}\\.\\d+\\.\\d+$`, 'u');
     const newest = versions
-      .filter((one) => sameMajor.test(one))
+      .filter((candidate) => sameMajor.test(candidate))
       .sort(compareVersions)
       .at(-1);
     if (newest === version) return [];

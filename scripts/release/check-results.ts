@@ -20,16 +20,16 @@ export async function checkResults(root: string): Promise<{ isComplete: boolean;
   const accepted: Result[] = [];
   for (const suite of SUITES) {
     const files = await selectFiles(root, { suite, paths: [] });
-    const lacking = files.flatMap((file) => {
+    const pendingLines = files.flatMap((file) => {
       const result = results.get(keyOf(file, suite));
       const objection = findObjection(result, version);
       if (objection !== undefined) return `  ${file}: ${objection}`;
       accepted.push(result as Result);
       return [];
     });
-    if (lacking.length === 0) continue;
-    lines.push(`Still to pass in ${COMMANDS[suite]}:`, ...lacking, '');
-    summary.push(`  ${lacking.length} of ${files.length} files: ${COMMANDS[suite]} -- --missing`);
+    if (pendingLines.length === 0) continue;
+    lines.push(`Still to pass in ${COMMANDS[suite]}:`, ...pendingLines, '');
+    summary.push(`  ${pendingLines.length} of ${files.length} files: ${COMMANDS[suite]} -- --missing`);
   }
   const isComplete = summary.length === 0 && accepted.length > 0;
   lines.push(...(await describeAge(root, accepted)));

@@ -42,28 +42,32 @@ export async function setUpClients(site: Installation) {
 }
 
 export async function work(clients: Clients, round: number): Promise<void> {
-  await Promise.all([release(clients, round), exchangeEvent(clients, round), leaveLitter(clients, round)]);
+  await Promise.all([
+    deliverRelease(clients, round),
+    exchangeEvent(clients, round),
+    createUnusedRecords(clients, round),
+  ]);
   // Routine merges are what fills the audit log.
   await Promise.all(Array.from({ length: 30 }, () => readPillar(clients, 'db')));
 }
 
 /** Writes a secret, and delivers it to a lasting host and a short-lived one, which also gets a task. */
-async function release(clients: Clients, round: number): Promise<void> {
+async function deliverRelease(clients: Clients, round: number): Promise<void> {
   const { site, ciToken, pid } = clients;
   const [value, host] = [`release ${round}`, `worker-${round}`];
-  await call(site, ciToken, `POST /pillars/${pid}/replace`, { value }, ANY);
+  await callWithRetry(site, ciToken, `POST /pillars/${pid}/replace`, { value }, ANY);
   const pillar = await readPillar(clients, 'db');
   assert.equal(pillar.release, value);
   clients.passwords.add(pillar.app.password);
   await readPillar(clients, host);
-  const { id } = await call(site, ciToken, 'POST /tasks', {
+  const { id } = await callWithRetry(site, ciToken, 'POST /tasks', {
     tpl_id: 'deploy',
     minions: [{ master: 'lab', minion_id: host }],
     pillars: [{ name: 'job', value, is_secret: true }],
     expires_in_s: 3600,
   });
   assert.equal((await readPillar(clients, host, `auto,task:${id}`)).job, value);
-  if (round % 2 === 0) await call(site, ciToken, `POST /tasks/${id}/state`, { state: 'succeeded' });
+  if (round % 2 === 0) await callWithRetry(site, ciToken, `POST /tasks/${id}/state`, { state: 'succeeded' });
   await waitFor(
     `a valid certificate on day ${site.day()}`,
     async () => {
@@ -80,31 +84,40 @@ async function release(clients: Clients, round: number): Promise<void> {
 async function exchangeEvent(clients: Clients, round: number): Promise<void> {
   const { site, ciToken } = clients;
   if (round % 4 === 0) {
-    const once = await call(site, ciToken, 'POST /services/shop/enrolments');
+    const enrollment = await callWithRetry(site, ciToken, 'POST /services/shop/enrolments');
     const secret = randomBytes(32).toString('hex');
-    clients.serviceKey = String((await call(site, once.token, 'POST /identity/enrol', { secret })).key);
+    clients.serviceKey = String(
+      (await callWithRetry(site, enrollment.token, 'POST /identity/enrol', { secret })).key,
+    );
   }
-  const { token } = await call(site, clients.serviceKey, 'POST /identity/token');
+  const { token } = await callWithRetry(site, clients.serviceKey, 'POST /identity/token');
   const id = `order-${round}`;
-  await call(site, token, 'POST /events', { id, type: 'order.placed', data: {} });
+  await callWithRetry(site, token, 'POST /events', { id, type: 'order.placed', data: {} });
   const receive = async () => {
-    const answer = await call(site, token, 'POST /events/next', { wait_s: 5 });
-    const items = answer.items as { receipt: string; event: Row }[];
+    const response = await callWithRetry(site, token, 'POST /events/next', { wait_s: 5 });
+    const items = response.items as { receipt: string; event: Row }[];
     if (items.length > 0)
-      await call(site, token, 'POST /events/ack', { receipts: items.map((one) => one.receipt) });
+      await callWithRetry(site, token, 'POST /events/ack', { receipts: items.map((item) => item.receipt) });
     return items.some(({ event }) => event.id === id);
   };
   await waitFor(`the event of day ${site.day()}`, receive, PATIENT);
 }
 
 /** Creates records that nobody will use or delete. */
-async function leaveLitter({ site }: Clients, round: number): Promise<void> {
-  await call(site, site.admin.token, 'POST /tokens', { sub: 'guest', roles: ['admin'], expires_in_s: 3600 });
-  await call(site, site.admin.token, 'POST /inventories', { master: 'lab', minion_id: `stray-${round}` });
-  if (round % 3 === 0) await call(site, site.admin.token, 'POST /masters/lab/enrolments');
+async function createUnusedRecords({ site }: Clients, round: number): Promise<void> {
+  await callWithRetry(site, site.admin.token, 'POST /tokens', {
+    sub: 'guest',
+    roles: ['admin'],
+    expires_in_s: 3600,
+  });
+  await callWithRetry(site, site.admin.token, 'POST /inventories', {
+    master: 'lab',
+    minion_id: `stray-${round}`,
+  });
+  if (round % 3 === 0) await callWithRetry(site, site.admin.token, 'POST /masters/lab/enrolments');
 }
 
-async function call(
+async function callWithRetry(
   site: Installation,
   token: unknown,
   request: string,
@@ -112,12 +125,12 @@ async function call(
   headers = {},
 ): Promise<Row> {
   const send = async () => {
-    const sent = await ask({ ...site.admin, token }, request, body, headers);
-    assert.ok(sent.status <= 500, JSON.stringify(sent));
-    return sent;
+    const result = await ask({ ...site.admin, token }, request, body, headers);
+    assert.ok(result.status <= 500, JSON.stringify(result));
+    return result;
   };
-  const answer = await waitFor(`${request} on day ${site.day()}`, send, PATIENT);
-  return answer.status < 300 ? answer : failRefused(site, request, answer.detail);
+  const response = await waitFor(`${request} on day ${site.day()}`, send, PATIENT);
+  return response.status < 300 ? response : failRefused(site, request, response.detail);
 }
 
 export async function readPillar(
@@ -134,15 +147,17 @@ export async function readPillar(
     password: master.redisPassword,
   });
   const send = async () => {
-    const sent = await bridge.ask({ minionId, pillarenv });
-    if (!sent.ok && ['unavailable', 'kms_unavailable', 'expired'].includes(sent.error.code))
-      assert.fail(sent.error.message);
-    return sent;
+    const result = await bridge.ask({ minionId, pillarenv });
+    if (!result.ok && ['unavailable', 'kms_unavailable', 'expired'].includes(result.error.code))
+      assert.fail(result.error.message);
+    return result;
   };
   const reply = await waitFor(`the pillar of ${minionId} on day ${site.day()}`, send, PATIENT);
   return reply.ok ? (reply.pillar as Pillar) : failRefused(site, minionId, reply.error.message);
 }
 
-function failRefused(site: Installation, who: string, why: unknown): never {
-  assert.fail(`On day ${site.day()}, ${who} was refused, although the last health report was clean: ${why}`);
+function failRefused(site: Installation, subject: string, reason: unknown): never {
+  assert.fail(
+    `On day ${site.day()}, ${subject} was refused, although the last health report was clean: ${reason}`,
+  );
 }

@@ -12,7 +12,7 @@ import { waitFor } from '../support/wait-for.ts';
 export const DAY_MS = 86_400_000;
 export const PATIENT = { limitMs: 90_000 };
 /** The services look for a new date four times a second. */
-const NOTICE_MS = 300;
+const CLOCK_POLL_MS = 300;
 
 /** The limits are scaled down with the fleet, so that it reaches them within the first year. */
 const SETTINGS = {
@@ -32,10 +32,10 @@ export type Installation = Awaited<ReturnType<typeof install>>;
 export type Setup = { env?: Record<string, string>; start?: typeof startStack };
 
 /** Starts an installation on a clock of its own. It keeps its ports across restarts. */
-export async function install(owner: AsyncDisposableStack, { env: more, start = startStack }: Setup) {
+export async function install(owner: AsyncDisposableStack, { env: extraEnv, start = startStack }: Setup) {
   const { path: dir } = owner.use(await tempDir('aging'));
   const host = owner.use(await createFaultyHost(dir, {}));
-  const env: Record<string, string> = { ...host.env, ...SETTINGS, ...more };
+  const env: Record<string, string> = { ...host.env, ...SETTINGS, ...extraEnv };
   const redisUsers = new Map<string, string>();
   const launch = () => start({ dir: path.join(dir, 'data'), report() {}, exchangePort: 0, env, redisUsers });
   // An empty folder leaves out the hook that asks for refreshes, because no Salt master is there to follow them.
@@ -54,7 +54,7 @@ export async function install(owner: AsyncDisposableStack, { env: more, start = 
       const api = createApiClient(admin.url, admin.token);
       await waitFor('the generations to end', () => areGenerationsIdle(api), PATIENT);
       await host.passTime(ms);
-      await sleep(NOTICE_MS);
+      await sleep(CLOCK_POLL_MS);
     },
     async restart(offMs = 0): Promise<void> {
       await stack[Symbol.asyncDispose]();

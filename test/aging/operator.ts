@@ -9,7 +9,7 @@ import { DAY_MS, PATIENT } from './installation.ts';
 type Advice = { name: string; says: RegExp; follow(clients: Clients, quoted: string): Promise<unknown> };
 
 /** A refresh's age comes from its file's time, which doesn't move, so every refresh looks overdue. */
-const FROM_FILE_TIMES = /^Pillar refreshes: .* dropped/u;
+const IGNORED_FINDING = /^Pillar refreshes: .* dropped/u;
 
 const runQuoted: Advice['follow'] = ({ site }, command) => site.run(command);
 
@@ -67,17 +67,17 @@ export async function attend(clients: Clients): Promise<string[]> {
   const followed: string[] = [];
   const findNext = async () => {
     const { problems, warnings = [] } = await report();
-    const all = [...problems.map(({ title, detail }) => `${title}. ${detail}`), ...warnings];
-    const lines = all.filter((line) => !FROM_FILE_TIMES.test(line));
+    const findings = [...problems.map(({ title, detail }) => `${title}. ${detail}`), ...warnings];
+    const lines = findings.filter((line) => !IGNORED_FINDING.test(line));
     const text = lines.join('\n');
-    const open = ADVICE.filter(({ name }) => !followed.includes(name));
-    const found = lines.map((line) => open.find(({ says }) => says.test(line)));
-    assert.ok(!found.includes(undefined), text);
-    return { advice: found[0], text };
+    const remainingAdvice = ADVICE.filter(({ name }) => !followed.includes(name));
+    const matches = lines.map((line) => remainingAdvice.find(({ says }) => says.test(line)));
+    assert.ok(!matches.includes(undefined), text);
+    return { advice: matches[0], text };
   };
   for (;;) {
-    const what = `a clean report on day ${site.day()}, after the advice to [${followed.join(', ')}]`;
-    const { advice, text } = await waitFor(what, findNext, { ...PATIENT, everyMs: 500 });
+    const description = `a clean report on day ${site.day()}, after the advice to [${followed.join(', ')}]`;
+    const { advice, text } = await waitFor(description, findNext, { ...PATIENT, everyMs: 500 });
     if (advice === undefined) return followed;
     await advice.follow(clients, advice.says.exec(text)?.[1] ?? '');
     followed.push(advice.name);

@@ -20,8 +20,8 @@ const ROUND_DAYS = 13;
 const OFF_AFTER_ROUND = 36;
 
 export async function ageThreeYears(t: TestContext, setup: Setup = {}): Promise<void> {
-  await using owned = new AsyncDisposableStack();
-  const site = await install(owned, setup);
+  await using resources = new AsyncDisposableStack();
+  const site = await install(resources, setup);
   const clients = await setUpClients(site);
   const followed = new Set<string>();
   for (let round = 0; ; round++) {
@@ -44,7 +44,7 @@ const list = async ({ admin }: Installation, route: string) =>
 
 async function assertRotated({ site, passwords }: Clients): Promise<void> {
   assert.ok(passwords.size >= 11 && passwords.size <= 13, `${passwords.size} passwords`);
-  for (const [key, versions] of Map.groupBy(await list(site, '/keys'), (one) => one.name))
+  for (const [key, versions] of Map.groupBy(await list(site, '/keys'), (version) => version.name))
     assert.ok(versions.length >= 5, `the key ${key} was not rotated`);
 }
 
@@ -61,8 +61,8 @@ async function assertBounded({ site, pid }: Clients): Promise<void> {
 async function assertAudited(site: Installation): Promise<void> {
   const { auditLog } = site.stack();
   const [oldest] = await listReadable(auditLog);
-  const [first = ''] = (await readFile(oldest?.log ?? auditLog, 'utf8')).split('\n', 1);
-  const days = (site.nowMs() - Date.parse(JSON.parse(first).stageTimestamp)) / DAY_MS;
+  const [firstLine = ''] = (await readFile(oldest?.log ?? auditLog, 'utf8')).split('\n', 1);
+  const days = (site.nowMs() - Date.parse(JSON.parse(firstLine).stageTimestamp)) / DAY_MS;
   assert.ok(days >= 366 && days < DAYS, `the audit log covers ${days} days`);
   await site.run(`audit verify --offline --log ${auditLog}`);
 }

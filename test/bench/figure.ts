@@ -57,14 +57,14 @@ export function against(
  * printed.
  */
 export async function rowsOrNone(
-  what: string,
+  label: string,
   { report }: BenchOptions,
   measure: () => Promise<readonly Row[]>,
 ): Promise<readonly Row[]> {
   try {
     return await measure();
   } catch (error) {
-    report(`${what} could not be measured: ${(error as Error).stack}`);
+    report(`${label} could not be measured: ${(error as Error).stack}`);
     process.exitCode = 1;
     return [];
   }

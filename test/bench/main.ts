@@ -92,18 +92,22 @@ async function main(args: readonly string[]): Promise<void> {
   const options = readBenchOptions(args, names);
   if (options.help) return void process.stdout.write(usage(figures));
   const file = options.file ?? defaultFile;
-  const last = await readLast(file);
-  if (options.kept) return print(keptOf(last, options.names), undefined, options.markdown);
+  const lastRun = await readLastRun(file);
+  if (options.kept)
+    return printResults(selectSavedResults(lastRun, options.names), undefined, options.markdown);
   const { repeats, trialMs, large } = options;
   const results: Results = {
     machine: await describeMachine(),
     figures: await measureAll(options.names, { repeats, trialMs, large, startedMs: Date.now() }),
   };
-  print(results, last, options.markdown);
+  printResults(results, lastRun, options.markdown);
   // Keep earlier results for the figures that were skipped, so that the next run can compare with them.
-  const kept: Results = { machine: results.machine, figures: { ...last?.figures, ...results.figures } };
+  const mergedResults: Results = {
+    machine: results.machine,
+    figures: { ...lastRun?.figures, ...results.figures },
+  };
   await mkdir(path.dirname(file), { recursive: true });
-  await writeFile(file, `${JSON.stringify(kept, undefined, 2)}\n`);
+  await writeFile(file, `${JSON.stringify(mergedResults, undefined, 2)}\n`);
   process.stderr.write(`saved to ${path.relative(process.cwd(), file)}\n`);
 }
 
@@ -111,42 +115,43 @@ async function measureAll(
   names: readonly string[],
   sizes: Omit<Order, 'name'>,
 ): Promise<Record<string, readonly Row[]>> {
-  const measured: Record<string, readonly Row[]> = {};
+  const rowsByFigure: Record<string, readonly Row[]> = {};
   for (const { name } of figures.filter((figure) => names.includes(figure.name))) {
     const child = fork(new URL('measure-alone.ts', import.meta.url), [JSON.stringify({ ...sizes, name })]);
     child.on('message', (rows: Row[]) => {
-      if (rows.length > 0) measured[name] = rows;
+      if (rows.length > 0) rowsByFigure[name] = rows;
     });
     const [code] = await once(child, 'close');
     if (code !== 0) process.exitCode = 1;
   }
-  return measured;
+  return rowsByFigure;
 }
 
-function print(results: Results, last: Results | undefined, markdown: boolean): void {
-  process.stdout.write(`${markdown ? renderMarkdown(results) : renderTable(results, last)}\n`);
+function printResults(results: Results, lastRun: Results | undefined, markdown: boolean): void {
+  process.stdout.write(`${markdown ? renderMarkdown(results) : renderTable(results, lastRun)}\n`);
 }
 
 /** @throws ColonnadeError `bad_request` if there are no saved results */
-function keptOf(last: Results | undefined, names: readonly string[]): Results {
-  if (last === undefined) throw new ColonnadeError('bad_request', '--kept: there are no saved results yet');
+function selectSavedResults(lastRun: Results | undefined, names: readonly string[]): Results {
+  if (lastRun === undefined)
+    throw new ColonnadeError('bad_request', '--kept: there are no saved results yet');
   // List the figures in their usual order, regardless of when they were measured.
   const rows = figures.flatMap(({ name }): [string, readonly Row[]][] => {
-    const kept = last.figures[name];
-    return names.includes(name) && kept !== undefined ? [[name, kept]] : [];
+    const savedRows = lastRun.figures[name];
+    return names.includes(name) && savedRows !== undefined ? [[name, savedRows]] : [];
   });
-  return { machine: last.machine, figures: Object.fromEntries(rows) };
+  return { machine: lastRun.machine, figures: Object.fromEntries(rows) };
 }
 
-async function readLast(file: string): Promise<Results | undefined> {
+async function readLastRun(file: string): Promise<Results | undefined> {
   const text = await readFile(file, 'utf8').catch(() => undefined);
   return text === undefined ? undefined : (JSON.parse(text) as Results);
 }
 
-await main(process.argv.slice(2)).catch((thrown: unknown) => {
-  const wrongOption = thrown instanceof ColonnadeError && thrown.code === 'bad_request';
+await main(process.argv.slice(2)).catch((error: unknown) => {
+  const isUsageError = error instanceof ColonnadeError && error.code === 'bad_request';
   process.stderr.write(
-    wrongOption ? `${thrown.message}\n\n${usage(figures)}` : `${(thrown as Error).stack}\n`,
+    isUsageError ? `${error.message}\n\n${usage(figures)}` : `${(error as Error).stack}\n`,
   );
-  process.exitCode = wrongOption ? 2 : 1;
+  process.exitCode = isUsageError ? 2 : 1;
 });

@@ -20,24 +20,22 @@ export async function interleave<T extends string, M extends string>(
   trials: Readonly<Record<T, () => Promise<Readonly<Record<M, number>>>>>,
 ): Promise<Record<T, Record<M, Spread>>> {
   const names = Object.keys(trials) as T[];
-  const found = new Map<T, Record<M, number>[]>(names.map((name) => [name, []]));
+  const resultsByTrial = new Map<T, Record<M, number>[]>(names.map((name) => [name, []]));
   for (let round = 0; round <= repeats; round++) {
     for (const name of names) {
       const result = await trials[name]();
-      if (round > 0) found.get(name)?.push(result);
+      if (round > 0) resultsByTrial.get(name)?.push(result);
     }
   }
-  const spreads = (results: Record<M, number>[]) => {
+  const computeSpreads = (results: Record<M, number>[]) => {
     const metrics = Object.keys(results[0] ?? {}) as M[];
-    return Object.fromEntries(metrics.map((m) => [m, spreadOf(results.map((r) => r[m]))])) as Record<
-      M,
-      Spread
-    >;
+    return Object.fromEntries(
+      metrics.map((metric) => [metric, spreadOf(results.map((result) => result[metric]))]),
+    ) as Record<M, Spread>;
   };
-  return Object.fromEntries(names.map((name) => [name, spreads(found.get(name) ?? [])])) as Record<
-    T,
-    Record<M, Spread>
-  >;
+  return Object.fromEntries(
+    names.map((name) => [name, computeSpreads(resultsByTrial.get(name) ?? [])]),
+  ) as Record<T, Record<M, Spread>>;
 }
 
 export type Load = {
@@ -60,9 +58,9 @@ export async function drive(
   await Promise.all(
     Array.from({ length: concurrency }, async (_, caller) => {
       while (performance.now() < untilMs) {
-        const beganMs = performance.now();
+        const callStartMs = performance.now();
         await work(caller);
-        times.push(performance.now() - beganMs);
+        times.push(performance.now() - callStartMs);
       }
     }),
   );
@@ -73,8 +71,9 @@ export async function drive(
 export function summarize(times: number[], startedMs: number): Load {
   const seconds = (performance.now() - startedMs) / 1000;
   times.sort((a, b) => a - b);
-  const at = (share: number) => times[Math.min(times.length - 1, Math.floor(times.length * share))] ?? 0;
-  return { p50Ms: at(0.5), p99Ms: at(0.99), perSecond: times.length / seconds };
+  const getQuantile = (fraction: number) =>
+    times[Math.min(times.length - 1, Math.floor(times.length * fraction))] ?? 0;
+  return { p50Ms: getQuantile(0.5), p99Ms: getQuantile(0.99), perSecond: times.length / seconds };
 }
 
 /**
@@ -88,21 +87,21 @@ export async function inTurns<T extends string>(
   trials: Readonly<Record<T, () => Promise<unknown>>>,
 ): Promise<Record<T, Spread>> {
   const names = Object.keys(trials) as T[];
-  const found = Object.fromEntries(names.map((name) => [name, [] as number[]])) as Record<T, number[]>;
+  const rates = Object.fromEntries(names.map((name) => [name, [] as number[]])) as Record<T, number[]>;
   for (let round = 0; round <= repeats; round++) {
     const times = new Map(names.map((name) => [name, [] as number[]]));
     for (const untilMs = performance.now() + ms * names.length; performance.now() < untilMs; ) {
       for (const name of names) {
-        const beganMs = performance.now();
+        const callStartMs = performance.now();
         await trials[name]();
-        times.get(name)?.push(performance.now() - beganMs);
+        times.get(name)?.push(performance.now() - callStartMs);
       }
     }
     // Discard the warm-up round.
     if (round === 0) continue;
-    for (const name of names) found[name].push(1000 / spreadOf(times.get(name) ?? []).median);
+    for (const name of names) rates[name].push(1000 / spreadOf(times.get(name) ?? []).median);
   }
-  return Object.fromEntries(names.map((name) => [name, spreadOf(found[name])])) as Record<T, Spread>;
+  return Object.fromEntries(names.map((name) => [name, spreadOf(rates[name])])) as Record<T, Spread>;
 }
 
 /**

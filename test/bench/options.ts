@@ -16,7 +16,7 @@ ${figures.map(({ name, about }) => `  ${name.padEnd(14)}  ${about}`).join('\n')}
 `;
 
 /** @throws ColonnadeError `bad_request` */
-export function readBenchOptions(args: readonly string[], known: readonly string[]) {
+export function readBenchOptions(args: readonly string[], figureNames: readonly string[]) {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   const options = {
@@ -35,12 +35,13 @@ export function readBenchOptions(args: readonly string[], known: readonly string
     throw new ColonnadeError('bad_request', (cause as Error).message, { cause });
   }
   const { values, positionals } = parsed;
-  const unknown = positionals.filter((name) => !known.includes(name));
-  if (unknown.length > 0) throw new ColonnadeError('bad_request', `no such figure: ${unknown.join(', ')}`);
+  const unknownNames = positionals.filter((name) => !figureNames.includes(name));
+  if (unknownNames.length > 0)
+    throw new ColonnadeError('bad_request', `no such figure: ${unknownNames.join(', ')}`);
   return {
-    names: positionals.length > 0 ? positionals : known,
-    repeats: wholeNumber('repeats', values.repeats ?? '5', 100),
-    trialMs: wholeNumber('ms', values.ms ?? '2000', 600_000),
+    names: positionals.length > 0 ? positionals : figureNames,
+    repeats: parseWholeNumber('repeats', values.repeats ?? '5', 100),
+    trialMs: parseWholeNumber('ms', values.ms ?? '2000', 600_000),
     large: values.large ?? false,
     file: values.json,
     help: values.help ?? false,
@@ -49,7 +50,7 @@ export function readBenchOptions(args: readonly string[], known: readonly string
   };
 }
 
-function wholeNumber(name: string, text: string, max: number): number {
+function parseWholeNumber(name: string, text: string, max: number): number {
   const value = Number(text);
   if (/^[1-9][0-9]*$/u.test(text) && value <= max) return value;
   throw new ColonnadeError('bad_request', `--${name}: must be a whole number from 1 to ${max}`);

@@ -11,8 +11,12 @@ import { tempDir } from '../support/temp.ts';
 const checkout = path.join(import.meta.dirname, '..', '..');
 
 /** Nothing listens at this address, so anything that still works needs no network. */
-const nowhere = 'http://127.0.0.1:9';
-const offline = { npm_config_registry: nowhere, npm_config_fetch_retries: '0', PIP_INDEX_URL: nowhere };
+const unreachableUrl = 'http://127.0.0.1:9';
+const offlineEnv = {
+  npm_config_registry: unreachableUrl,
+  npm_config_fetch_retries: '0',
+  PIP_INDEX_URL: unreachableUrl,
+};
 
 /** Copies the tracked files of this checkout in their current state, without any installed packages. */
 async function copyCheckout(to: string): Promise<void> {
@@ -23,24 +27,24 @@ async function copyCheckout(to: string): Promise<void> {
 }
 
 /** Drops the variables set by this run and by npm, and removes our own Node.js from PATH because it has no npm. */
-function newcomersEnv(): NodeJS.ProcessEnv {
-  const kept = /^(LANG|TZ|TMPDIR|PIP_|SSL_|NODE_EXTRA_CA|https?_proxy$|no_proxy$)/i;
-  const ours = path.dirname(process.execPath);
+function buildCleanEnv(): NodeJS.ProcessEnv {
+  const keptVariables = /^(LANG|TZ|TMPDIR|PIP_|SSL_|NODE_EXTRA_CA|https?_proxy$|no_proxy$)/i;
+  const nodeDir = path.dirname(process.execPath);
   const dirs = (process.env.PATH ?? '').split(path.delimiter);
   return {
-    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => kept.test(name))),
-    PATH: dirs.filter((dir) => dir !== ours || existsSync(path.join(dir, 'npm'))).join(path.delimiter),
+    ...Object.fromEntries(Object.entries(process.env).filter(([name]) => keptVariables.test(name))),
+    PATH: dirs.filter((dir) => dir !== nodeDir || existsSync(path.join(dir, 'npm'))).join(path.delimiter),
   };
 }
 
-type Ended = { code: number | null; stdout: string; stderr: string };
+type RunResult = { code: number | null; stdout: string; stderr: string };
 
 async function run(
   command: string,
   args: readonly string[],
   cwd: string,
   env: NodeJS.ProcessEnv,
-): Promise<Ended> {
+): Promise<RunResult> {
   const child = spawn(command, args, { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
   const [stdout, stderr, code] = await Promise.all([
     child.stdout.setEncoding('utf8').toArray(),
@@ -57,9 +61,9 @@ describe('the bootstrap', () => {
       await using dir = await tempDir('bootstrap');
       await copyCheckout(dir.path);
       // Not even root can create a directory inside a file.
-      const env = { ...newcomersEnv(), HOME: path.join(dir.path, 'package.json', 'home') };
-      const start = (more: NodeJS.ProcessEnv) =>
-        run('npm', ['start', '--', '--help'], dir.path, { ...env, ...more });
+      const env = { ...buildCleanEnv(), HOME: path.join(dir.path, 'package.json', 'home') };
+      const start = (extraEnv: NodeJS.ProcessEnv) =>
+        run('npm', ['start', '--', '--help'], dir.path, { ...env, ...extraEnv });
 
       const first = await start({});
       assert.equal(first.code, 0, first.stderr);
@@ -72,7 +76,7 @@ describe('the bootstrap', () => {
         [],
       );
 
-      const second = await start(offline);
+      const second = await start(offlineEnv);
       assert.equal(second.code, 0, second.stderr);
       assert.equal(second.stderr, '', 'a second start has nothing to prepare');
     },
@@ -82,8 +86,8 @@ describe('the bootstrap', () => {
     await using dir = await tempDir('bootstrap');
     await copyCheckout(dir.path);
     const env = {
-      ...newcomersEnv(),
-      ...offline,
+      ...buildCleanEnv(),
+      ...offlineEnv,
       HOME: dir.path,
       COLONNADE_CACHE: path.join(dir.path, 'cache'),
     };

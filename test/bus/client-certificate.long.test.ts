@@ -22,11 +22,13 @@ test("a service's vitals list its client certificate with its other certificates
   const readVitals = async () => ({ certificates: [{ name: 'other', is_ca: false, ends_at_ms: 1 }] });
   await using _active = await bus.serve({ name, version: '1.0.0', description: '', readVitals }, []);
   using _standby = bus.serveVitals(name, async () => ({}));
-  await using asker = await connect({ servers, tls, inboxPrefix: inboxPrefix('pillar-api') });
+  await using client = await connect({ servers, tls, inboxPrefix: inboxPrefix('pillar-api') });
   const vitals = await waitFor('both answers', async () => {
-    const answers = await collectVitals(asker, 500);
-    return answers.length === 2 ? answers : undefined;
+    const replies = await collectVitals(client, 500);
+    return replies.length === 2 ? replies : undefined;
   });
-  const listed = vitals.map(({ certificates }) => certificates.map((one) => one.name).join());
-  assert.deepEqual(listed.sort(), ['client', 'other,client']);
+  const certificateNames = vitals.map(({ certificates }) =>
+    certificates.map((certificate) => certificate.name).join(),
+  );
+  assert.deepEqual(certificateNames.sort(), ['client', 'other,client']);
 });

@@ -24,7 +24,7 @@ const CLI = cliProgram();
 const WAIT = { limitMs: 60_000 };
 
 /** Returns undefined during an election, when the answer comes from a follower that may be out of date. */
-async function askAuditLeader(streams: StreamAPI) {
+async function fetchAuditLeaderInfo(streams: StreamAPI) {
   const info = await streams.info(AUDIT_STREAM);
   return info.cluster?.leader ? info : undefined;
 }
@@ -40,47 +40,53 @@ test('a cluster that loses the AUDIT leader keeps acknowledged records and accep
       startCall(WAIT.limitMs),
     );
   for (let i = 0; i < 20; i++) await publish(`before-${i}`);
-  const streams = async () => (await jetstreamManager(await bus.witness())).streams;
-  const { config, cluster } = await (await streams()).info(AUDIT_STREAM);
+  const getStreamApi = async () => (await jetstreamManager(await bus.witness())).streams;
+  const { config, cluster } = await (await getStreamApi()).info(AUDIT_STREAM);
   assert.equal(config.num_replicas, 3);
   const leader = cluster?.leader ?? '';
   await bus.cluster?.named(leader).kill('SIGKILL');
   // The leader change is invisible to callers.
   const message = { subject: auditSubject('pillar-api'), msgId: 'after', payload: Buffer.from('after') };
   await api.publishDurable(message, startCall(WAIT.limitMs));
-  const now = await waitFor('the new leader', async () => askAuditLeader(await streams()), WAIT);
-  assert.notEqual(now.cluster?.leader, leader);
-  assert.equal(now.state.messages, 21);
+  const currentInfo = await waitFor(
+    'the new leader',
+    async () => fetchAuditLeaderInfo(await getStreamApi()),
+    WAIT,
+  );
+  assert.notEqual(currentInfo.cluster?.leader, leader);
+  assert.equal(currentInfo.state.messages, 21);
   await using inspector = await connectInspector({
     servers: bus.cluster?.urls ?? '',
     nkeySeed: bus.nkeySeedOf('operator'),
     name: 'test',
     logger: console,
   });
-  const namesIt = async () =>
+  const isLeaderReportedBehind = async () =>
     (await inspector.streams()).every(({ copies, behind }) => copies === 3 && behind.join() === leader);
-  await waitFor('the operator to see which server is gone', namesIt, WAIT);
+  await waitFor('the operator to see which server is gone', isLeaderReportedBehind, WAIT);
   // Each consumer elects its own leader, and `status` queries the consumers too.
   await waitFor('the leaders of the consumers', () => inspector.consumers(), WAIT);
   // On a busy machine, a healthy server can miss a few heartbeats too.
-  const namesOnlyIt = async () => {
-    const titles = judgeCopies('NATS server', (await api.survey()).streams).map((one) => one.problem?.title);
+  const isOnlyLeaderReported = async () => {
+    const titles = judgeCopies('NATS server', (await api.survey()).streams).map(
+      (finding) => finding.problem?.title,
+    );
     assert.match(titles.join('\n'), new RegExp(`^The NATS server ${leader} is unreachable.*$`, 'u'));
     return true;
   };
-  await waitFor('health to name that server alone', namesOnlyIt, WAIT);
+  await waitFor('health to name that server alone', isOnlyLeaderReported, WAIT);
   await using home = await tempDir('status');
   const nkeyFile = path.join(home.path, 'operator.nk');
   await writeFile(nkeyFile, bus.nkeySeedOf('operator'), { mode: 0o600 });
   const env = { HOME: home.path, COLONNADE_NATS_URL: bus.cluster?.urls, COLONNADE_NATS_NKEY_FILE: nkeyFile };
-  const showsIt = () => {
+  const isShownInStatus = () => {
     const { stdout, stderr } = spawnSync(process.execPath, [CLI, 'status'], { env, encoding: 'utf8' });
     assert.match(stderr, new RegExp(`the NATS server ${leader} is unreachable`, 'u'));
     assert.match(stderr, /pillar-api does not answer/u, 'also where no service runs at all');
     assert.match(stdout, /^AUDIT .* 2\/3$/mu);
     return true;
   };
-  await waitFor('status to show the lost copy', showsIt, WAIT);
+  await waitFor('status to show the lost copy', isShownInStatus, WAIT);
 });
 
 test('streams and consumers scale from three replicas to one and back without losing a record', {
@@ -98,7 +104,7 @@ test('streams and consumers scale from three replicas to one and back without lo
     await waitFor(durable, () => manager.consumers.update(stream, durable, { num_replicas: 3 }), WAIT);
   for (const replicas of [1, 3, 1, 3]) {
     await provisioner.provisionStreams({ replicas });
-    const copies = async () => {
+    const countReplicas = async () => {
       const infos = [
         ...(await Promise.all(STREAMS.map((name) => manager.streams.info(name)))),
         ...(await Promise.all(
@@ -109,8 +115,12 @@ test('streams and consumers scale from three replicas to one and back without lo
         ({ cluster }) => 1 + (cluster?.replicas ?? []).filter(({ current }) => current).length,
       );
     };
-    await waitFor(`${replicas} copies`, async () => (await copies()).every((n) => n === replicas), WAIT);
-    const { state } = await waitFor('the leader of AUDIT', () => askAuditLeader(manager.streams), WAIT);
+    await waitFor(
+      `${replicas} copies`,
+      async () => (await countReplicas()).every((count) => count === replicas),
+      WAIT,
+    );
+    const { state } = await waitFor('the leader of AUDIT', () => fetchAuditLeaderInfo(manager.streams), WAIT);
     assert.equal(state.messages, 1);
   }
 });
@@ -120,9 +130,9 @@ test('when two writers create the same entry, one succeeds and the other is told
 }, async () => {
   await using bus = await startRealBus({ cluster: true });
   const writers = [await bus.as('pillar-api'), await bus.as('pillar-api')];
-  for (let n = 0; n < 200; n++) {
+  for (let i = 0; i < 200; i++) {
     const put = (writer: (typeof writers)[number]) =>
-      writer.putEntry(taskStateSubject(`task-${n}`), Buffer.from('{}'), { ifAbsent: true });
+      writer.putEntry(taskStateSubject(`task-${i}`), Buffer.from('{}'), { ifAbsent: true });
     const stored = await Promise.all(writers.map(put));
     assert.deepEqual(stored.sort(), [false, true]);
   }

@@ -38,14 +38,14 @@ describe('a durable consumer', () => {
       await api.publishDurable(message, startCall(5000));
     }
   };
-  const textOf = ({ payload }: Delivery) => Buffer.from(payload).toString();
+  const decodePayload = ({ payload }: Delivery) => Buffer.from(payload).toString();
 
   /** Consumes messages until the work is done, and returns the delivered batches. */
-  const reading = async (
+  const consumeDuring = async (
     consumer: typeof auditFileConsumer,
     handle: ConsumeOptions['handle'],
     work: (batches: string[][]) => Promise<void>,
-    changes: Partial<ConsumeOptions> = {},
+    overrides: Partial<ConsumeOptions> = {},
   ) => {
     const batches: string[][] = [];
     const stop = new AbortController();
@@ -55,9 +55,9 @@ describe('a durable consumer', () => {
         pull: () => PULL,
         confirm: true,
         onFailure: () => {},
-        ...changes,
+        ...overrides,
         handle: (batch, signal) => {
-          batches.push(batch.map(textOf));
+          batches.push(batch.map(decodePayload));
           return handle(batch, signal);
         },
       },
@@ -71,11 +71,11 @@ describe('a durable consumer', () => {
     }
     return batches;
   };
-  const allDone: ConsumeOptions['handle'] = async (batch) => batch.map(() => DONE);
+  const ackAll: ConsumeOptions['handle'] = async (batch) => batch.map(() => DONE);
   /** Drain both consumers so that each test starts with no pending messages. */
   beforeEach(async () => {
     for (const consumer of [auditFileConsumer, auditWebhookConsumer]) {
-      await reading(consumer, allDone, async () => {
+      await consumeDuring(consumer, ackAll, async () => {
         await waitFor('nothing waiting', async () => (await sink.consumerState(consumer)).waiting === 0);
       });
     }
@@ -85,8 +85,8 @@ describe('a durable consumer', () => {
     const texts = Array.from({ length: 35 }, (_, i) => `m${i}`);
     await publish(...texts);
     for (const consumer of [auditFileConsumer, auditWebhookConsumer]) {
-      const batches = await reading(consumer, allDone, async (seen) => {
-        await waitFor('all', () => seen.flat().length >= 35);
+      const batches = await consumeDuring(consumer, ackAll, async (received) => {
+        await waitFor('all', () => received.flat().length >= 35);
       });
       assert.deepEqual(batches.flat(), texts);
       assert.ok(batches.every((batch) => batch.length <= 10));
@@ -98,12 +98,12 @@ describe('a durable consumer', () => {
   test('an unexpected failure raises an alert, and the whole batch is redelivered', async () => {
     await publish('one', 'two');
     const alerts: [string, number][] = [];
-    let left = 2;
-    const batches = await reading(
+    let failuresLeft = 2;
+    const batches = await consumeDuring(
       auditWebhookConsumer,
       async (batch) => {
-        left -= 1;
-        if (left >= 0) throw new Error('who knows');
+        failuresLeft -= 1;
+        if (failuresLeft >= 0) throw new Error('who knows');
         return batch.map(() => DONE);
       },
       async () => {
@@ -118,11 +118,11 @@ describe('a durable consumer', () => {
   test('a poison message is dropped only after its dead letter is stored', async () => {
     await publish('good', 'poison', 'better');
     let tries = 0;
-    const batches = await reading(
+    const batches = await consumeDuring(
       auditWebhookConsumer,
       async (batch) =>
-        batch.map((d): Verdict => {
-          if (textOf(d) !== 'poison') return DONE;
+        batch.map((delivery): Verdict => {
+          if (decodePayload(delivery) !== 'poison') return DONE;
           return {
             kind: 'poison',
             publishDeadLetter: async () => {
@@ -146,11 +146,11 @@ describe('a durable consumer', () => {
   test('with cumulative acknowledgment, nothing is acknowledged past a message that must be redelivered', async () => {
     await publish('a', 'b', 'c', 'd');
     let first = true;
-    const batches = await reading(
+    const batches = await consumeDuring(
       auditFileConsumer,
       async (batch) =>
-        batch.map((d): Verdict => {
-          if (!first || textOf(d) !== 'b') return DONE;
+        batch.map((delivery): Verdict => {
+          if (!first || decodePayload(delivery) !== 'b') return DONE;
           first = false;
           return { kind: 'later', delayMs: 50 };
         }),
@@ -161,25 +161,30 @@ describe('a durable consumer', () => {
         );
       },
     );
-    const times = (text: string) => batches.flat().filter((t) => t === text).length;
-    assert.deepEqual([times('a'), times('b'), times('c'), times('d')], [1, 2, 2, 2]);
+    const countDeliveries = (text: string) => batches.flat().filter((delivered) => delivered === text).length;
+    assert.deepEqual(
+      [countDeliveries('a'), countDeliveries('b'), countDeliveries('c'), countDeliveries('d')],
+      [1, 2, 2, 2],
+    );
   });
 
   test('a batch that takes longer than the ack wait is not delivered twice', async () => {
     // Long enough that a stalled machine cannot miss every heartbeat within one ack wait.
-    const patient = { ...auditFileConsumer, ackWaitMs: 6000 };
+    const slowAckConsumer = { ...auditFileConsumer, ackWaitMs: 6000 };
     const manager = await jetstreamManager(await bus.witness());
-    await manager.consumers.update(patient.stream, patient.durable, { ack_wait: patient.ackWaitMs * 1e6 });
+    await manager.consumers.update(slowAckConsumer.stream, slowAckConsumer.durable, {
+      ack_wait: slowAckConsumer.ackWaitMs * 1e6,
+    });
     await publish('slow');
-    const batches = await reading(
-      patient,
+    const batches = await consumeDuring(
+      slowAckConsumer,
       async (batch) => {
-        await new Promise((resolve) => setTimeout(resolve, patient.ackWaitMs * 1.3));
+        await new Promise((resolve) => setTimeout(resolve, slowAckConsumer.ackWaitMs * 1.3));
         return batch.map(() => DONE);
       },
-      async (seen) => {
+      async (received) => {
         // The server briefly counts a message as pending after confirming its acknowledgment.
-        await waitFor('the batch', () => seen.length > 0);
+        await waitFor('the batch', () => received.length > 0);
         await waitFor('it', async () => (await sink.consumerState(auditFileConsumer)).waiting === 0);
       },
     );
@@ -188,12 +193,12 @@ describe('a durable consumer', () => {
 
   test('waits for a full batch up to the time limit, and no longer', async () => {
     await publish('x1');
-    const batches = await reading(
+    const batches = await consumeDuring(
       auditWebhookConsumer,
-      allDone,
-      async (seen) => {
+      ackAll,
+      async (received) => {
         await publish('x2', 'x3');
-        await waitFor('the batch', () => seen.flat().length === 3);
+        await waitFor('the batch', () => received.flat().length === 3);
       },
       { pull: () => ({ ...PULL, fillMs: 3000 }) },
     );
@@ -207,12 +212,12 @@ describe('a durable consumer', () => {
     let handledMs = 0;
     const handle: ConsumeOptions['handle'] = (batch, signal) => {
       handledMs = performance.now();
-      return allDone(batch, signal);
+      return ackAll(batch, signal);
     };
-    await reading(
+    await consumeDuring(
       auditWebhookConsumer,
       handle,
-      (seen) => waitFor('the batch', () => seen.length > 0).then(() => {}),
+      (received) => waitFor('the batch', () => received.length > 0).then(() => {}),
       { pull: () => ({ ...PULL, spacingMs }) },
     );
     assert.ok(handledMs - sinceMs >= spacingMs - 10);
@@ -221,27 +226,27 @@ describe('a durable consumer', () => {
   test('messages being fetched at shutdown go to the next reader immediately', async () => {
     await neverRedeliver(bus, auditWebhookConsumer);
     await publish('p1', 'p2', 'p3');
-    const one = () => ({ ...PULL, maxMessages: 1 });
+    const pullOne = () => ({ ...PULL, maxMessages: 1 });
     const stop = new AbortController();
-    const seen: string[] = [];
+    const received: string[] = [];
     await sink.consume(
       auditWebhookConsumer,
       {
-        pull: one,
+        pull: pullOne,
         confirm: true,
         onFailure: () => {},
         handle: async (batch) => {
-          seen.push(...batch.map(textOf));
+          received.push(...batch.map(decodePayload));
           stop.abort();
           return batch.map(() => DONE);
         },
       },
       stop.signal,
     );
-    const rest = await reading(auditWebhookConsumer, allDone, async (batches) => {
-      await waitFor('the rest', () => seen.length + batches.flat().length >= 3);
+    const rest = await consumeDuring(auditWebhookConsumer, ackAll, async (batches) => {
+      await waitFor('the rest', () => received.length + batches.flat().length >= 3);
     });
-    assert.deepEqual([...seen, ...rest.flat()], ['p1', 'p2', 'p3']);
+    assert.deepEqual([...received, ...rest.flat()], ['p1', 'p2', 'p3']);
   });
 
   test('a message sent to the last pull of a stopping reader goes to the next reader', async () => {
@@ -268,22 +273,22 @@ describe('a durable consumer', () => {
       },
       stop.signal,
     );
-    await reading(auditWebhookConsumer, allDone, async (batches) => {
+    await consumeDuring(auditWebhookConsumer, ackAll, async (batches) => {
       await waitFor('the message', () => batches.flat().includes('on its way'));
     });
   });
 
   test('continues after a server restart', async () => {
-    await reading(auditFileConsumer, allDone, async (seen) => {
+    await consumeDuring(auditFileConsumer, ackAll, async (received) => {
       await publish('before');
-      await waitFor('before', () => seen.flat().includes('before'));
+      await waitFor('before', () => received.flat().includes('before'));
       await bus.nats.kill('SIGKILL');
       await bus.nats.restart();
       await waitFor('the bus', async () => {
         await publish('after');
         return true;
       });
-      await waitFor('after', () => seen.flat().includes('after'), { limitMs: 20_000 });
+      await waitFor('after', () => received.flat().includes('after'), { limitMs: 20_000 });
     });
   });
 
@@ -293,23 +298,26 @@ describe('a durable consumer', () => {
     const manager = await jetstreamManager(await bus.witness());
     let stopped = false;
     let alerts = 0;
-    await reading(
+    await consumeDuring(
       auditWebhookConsumer,
       async (batch) => {
         if (!stopped) {
           stopped = true;
-          const taken = async () => (await manager.consumers.info(AUDIT_STREAM, 'webhook')).num_ack_pending;
-          await waitFor('the next batch to be fetched', async () => (await taken()) >= 20);
+          const countAckPending = async () =>
+            (await manager.consumers.info(AUDIT_STREAM, 'webhook')).num_ack_pending;
+          await waitFor('the next batch to be fetched', async () => (await countAckPending()) >= 20);
           await bus.nats.kill('SIGSTOP');
         }
         return batch.map(() => DONE);
       },
-      async (seen) => {
+      async (received) => {
         await waitFor('the alert', () => alerts > 0);
         await bus.nats.kill('SIGCONT');
-        await waitFor('all', () => texts.every((text) => seen.flat().includes(text)), { limitMs: 25_000 });
-        const nothingLeft = async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0;
-        await waitFor('nothing left', nothingLeft, { limitMs: 25_000 });
+        await waitFor('all', () => texts.every((text) => received.flat().includes(text)), {
+          limitMs: 25_000,
+        });
+        const isDrained = async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0;
+        await waitFor('nothing left', isDrained, { limitMs: 25_000 });
       },
       {
         onFailure: () => {
@@ -322,14 +330,15 @@ describe('a durable consumer', () => {
   test('handles only one more batch while waiting for a confirmation', async () => {
     await publish(...Array.from({ length: 40 }, (_, i) => `ahead-${i}`));
     const manager = await jetstreamManager(await bus.witness());
-    const taken = async () => (await manager.consumers.info(AUDIT_STREAM, 'webhook')).num_ack_pending;
+    const countAckPending = async () =>
+      (await manager.consumers.info(AUDIT_STREAM, 'webhook')).num_ack_pending;
     let handled = 0;
     let handledAtAlert: number | undefined;
-    await reading(
+    await consumeDuring(
       auditWebhookConsumer,
       async (batch) => {
         if (handled === 0) {
-          await waitFor('the next batch to be sent', async () => (await taken()) >= 20);
+          await waitFor('the next batch to be sent', async () => (await countAckPending()) >= 20);
           // The ping follows the batch on the same connection, so the batch has arrived once the ping returns.
           await sink.ping();
           await bus.nats.kill('SIGSTOP');
@@ -344,8 +353,8 @@ describe('a durable consumer', () => {
           await bus.nats.kill('SIGCONT');
         }
         assert.equal(handledAtAlert, 2);
-        const nothingLeft = async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0;
-        await waitFor('nothing left', nothingLeft, { limitMs: 25_000 });
+        const isDrained = async () => (await sink.consumerState(auditWebhookConsumer)).waiting === 0;
+        await waitFor('nothing left', isDrained, { limitMs: 25_000 });
       },
       {
         onFailure: () => {
@@ -380,11 +389,13 @@ describe('a durable consumer', () => {
       },
     ]);
     const manager = await jetstreamManager(await bus.witness());
-    const streams = async () =>
+    const readStreamSizes = async () =>
       Promise.all(
-        [AUDIT_STREAM, EVENTS_STREAM].map(async (s) => (await manager.streams.info(s)).config.max_bytes),
+        [AUDIT_STREAM, EVENTS_STREAM].map(
+          async (stream) => (await manager.streams.info(stream)).config.max_bytes,
+        ),
       );
-    const before = await streams();
+    const before = await readStreamSizes();
     const thief = await bus.raw('audit-sink');
     const { stream, durable } = auditWebhookConsumer;
     for (const reply of [
@@ -400,7 +411,7 @@ describe('a durable consumer', () => {
     }
     await api.request(kmsMac, { sha256_hex: 'cd'.repeat(32) }, startCall(30_000));
     assert.equal(handled, 1, 'only the honest request was handled');
-    assert.deepEqual(await streams(), before);
+    assert.deepEqual(await readStreamSizes(), before);
   });
 });
 

@@ -8,7 +8,7 @@ import { natsForTests } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const SHOP = { user: 'shop', pass: 'key', inboxPrefix: '_INBOX.shop', reconnect: false };
-const ACCEPTING = {
+const EXCHANGE_OPTIONS = {
   replicas: 1,
   attemptsS: [60, 60],
   logger: { info() {}, warn() {}, error() {} },
@@ -45,31 +45,31 @@ async function startLink(url: string) {
 test('a silent pillar-api loses its share of logins and publications, and a silent subscriber stays connected', async () => {
   const key = crypto.randomUUID();
   await using nats = await natsForTests({ configText: renderExchangeAccounts(key) });
-  const connectApi = (servers: string) => connectExchange({ ...ACCEPTING, servers, key });
+  const connectApi = (servers: string) => connectExchange({ ...EXCHANGE_OPTIONS, servers, key });
   using link = await startLink(nats.url);
   await using survivor = await connectApi(nats.url);
-  await using lost = await connectApi(link.url);
-  await using owned = new AsyncDisposableStack();
+  await using lostApi = await connectApi(link.url);
+  await using resources = new AsyncDisposableStack();
   const logIn = async (servers: string) =>
-    owned.adopt(await connect({ ...SHOP, servers }), (one) => one.close());
+    resources.adopt(await connect({ ...SHOP, servers }), (connection) => connection.close());
   await logIn(link.url);
   // A ping is a round trip, so the heartbeats have arrived by the time it returns.
-  const beat = async (times: number, ...apis: (typeof survivor)[]) => {
+  const sendHeartbeats = async (times: number, ...apis: (typeof survivor)[]) => {
     for (let i = 0; i < times; i++) {
       for (const api of apis) api.heartbeat();
       for (const api of apis) await api.ping();
     }
   };
-  await beat(10, lost, survivor);
-  await beat(5, survivor);
-  await beat(1, lost, survivor);
+  await sendHeartbeats(10, lostApi, survivor);
+  await sendHeartbeats(5, survivor);
+  await sendHeartbeats(1, lostApi, survivor);
   // An instance doesn't count a peer as silent until its own heartbeats have come back.
   for (let i = 0; i < 10; i++) survivor.heartbeat();
-  await beat(2, survivor);
+  await sendHeartbeats(2, survivor);
   assert.equal(link.closedByServer(), 0);
 
   link.cut();
-  await beat(8, survivor);
+  await sendHeartbeats(8, survivor);
   await waitFor('its two subscribing connections to be closed', () => link.closedByServer() >= 2);
   for (let i = 0; i < 8; i++) {
     const client = await logIn(nats.url);
@@ -81,26 +81,26 @@ test('a silent pillar-api loses its share of logins and publications, and a sile
 test('a pillar-api that stands down takes no logins or publications until it returns', async () => {
   const key = crypto.randomUUID();
   await using nats = await natsForTests({ configText: renderExchangeAccounts(key) });
-  let [standsDown, change, taken] = [false, new AbortController(), { logins: 0, events: 0 }];
-  await using _other = await connectExchange({ ...ACCEPTING, servers: nats.url, key });
+  let [standsDown, change, handledCounts] = [false, new AbortController(), { logins: 0, events: 0 }];
+  await using _other = await connectExchange({ ...EXCHANGE_OPTIONS, servers: nats.url, key });
   await using api = await connectExchange({
-    ...ACCEPTING,
+    ...EXCHANGE_OPTIONS,
     servers: nats.url,
     key,
     fitness: { standsDown: () => standsDown, nextChange: () => change.signal },
     async admit(service) {
-      taken.logins += 1;
-      return await ACCEPTING.admit(service);
+      handledCounts.logins += 1;
+      return await EXCHANGE_OPTIONS.admit(service);
     },
     take(publication) {
-      taken.events += 1;
-      ACCEPTING.take(publication);
+      handledCounts.events += 1;
+      EXCHANGE_OPTIONS.take(publication);
     },
   });
   async function toggle(): Promise<void> {
-    const ended = change;
-    [standsDown, change, taken] = [!standsDown, new AbortController(), { logins: 0, events: 0 }];
-    ended.abort();
+    const previousChange = change;
+    [standsDown, change, handledCounts] = [!standsDown, new AbortController(), { logins: 0, events: 0 }];
+    previousChange.abort();
     await api.ping();
   }
   async function publish(): Promise<void> {
@@ -112,7 +112,9 @@ test('a pillar-api that stands down takes no logins or publications until it ret
 
   await toggle();
   for (let i = 0; i < 20; i++) await publish();
-  assert.deepEqual(taken, { logins: 0, events: 0 });
+  assert.deepEqual(handledCounts, { logins: 0, events: 0 });
   await toggle();
-  await waitFor('its share of both', () => publish().then(() => taken.logins > 0 && taken.events > 0));
+  await waitFor('its share of both', () =>
+    publish().then(() => handledCounts.logins > 0 && handledCounts.events > 0),
+  );
 });

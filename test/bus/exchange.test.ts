@@ -15,10 +15,10 @@ import { natsForTests } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const key = crypto.randomUUID();
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const { url: servers } = owned.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
-const exchange = owned.use(
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const { url: servers } = resources.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
+const exchange = resources.use(
   await connectExchange({
     servers,
     key,
@@ -31,11 +31,13 @@ const exchange = owned.use(
   }),
 );
 const open = async (options: ConnectionOptions) =>
-  owned.adopt(await connect({ servers, reconnect: false, ...options }), (one) => one.close());
-const own = (account: OwnAccount, from: string = key) => ({
-  authenticator: nkeyAuthenticator(userOf(from, account).getSeed()),
+  resources.adopt(await connect({ servers, reconnect: false, ...options }), (connection) =>
+    connection.close(),
+  );
+const buildInternalLogin = (account: OwnAccount, exchangeKey: string = key) => ({
+  authenticator: nkeyAuthenticator(userOf(exchangeKey, account).getSeed()),
 });
-const outside = (user: string) => ({
+const buildExternalUser = (user: string) => ({
   login: { user, pass: 'right' },
   publishes: [
     `colonnade.publish.v1.${user}`,
@@ -52,10 +54,14 @@ const outside = (user: string) => ({
  */
 const SERVICES = ['shop', 'shop-eu', 'pillar-api'];
 const USERS = {
-  ...Object.fromEntries(SERVICES.map((name) => [`the service ${name}`, outside(name)])),
-  AUTH: { login: own('AUTH'), publishes: ['$SYS._INBOX.x'], subscribes: ['$SYS.REQ.USER.AUTH'] },
+  ...Object.fromEntries(SERVICES.map((name) => [`the service ${name}`, buildExternalUser(name)])),
+  AUTH: {
+    login: buildInternalLogin('AUTH'),
+    publishes: ['$SYS._INBOX.x'],
+    subscribes: ['$SYS.REQ.USER.AUTH'],
+  },
   SYS: {
-    login: own('SYS'),
+    login: buildInternalLogin('SYS'),
     publishes: ['$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ', '$SYS.REQ.SERVER.x.KICK', '$JS.API.SERVER.REMOVE'],
     subscribes: ['_INBOX.pillar-api.x'],
   },
@@ -76,29 +82,42 @@ const SUBJECTS = new Set([
   ...ENDPOINTS.map(({ subject }) => subject),
 ]);
 
-async function allowed(nats: NatsConnection, subjects: Iterable<string>, attempt: (subject: string) => void) {
-  const found = new Set<string>();
-  for (const subject of subjects) if (!(await isRefused(nats, () => attempt(subject)))) found.add(subject);
-  return found;
+async function listAllowedSubjects(
+  nats: NatsConnection,
+  subjects: Iterable<string>,
+  attempt: (subject: string) => void,
+) {
+  const allowedSubjects = new Set<string>();
+  for (const subject of subjects)
+    if (!(await isRefused(nats, () => attempt(subject)))) allowedSubjects.add(subject);
+  return allowedSubjects;
 }
 
 for (const [name, { login, publishes, subscribes }] of Object.entries(USERS)) {
   test(`${name} can use its own subjects and no other`, async () => {
     const nats = await open(login);
-    assert.deepEqual(await allowed(nats, SUBJECTS, (one) => nats.publish(one)), new Set(publishes));
-    const wide = [...SUBJECTS, '>', '_INBOX.>', '_INBOX.*.x', 'colonnade.publish.v1.*'];
     assert.deepEqual(
-      await allowed(nats, wide, (one) => nats.subscribe(one, { callback() {} })),
+      await listAllowedSubjects(nats, SUBJECTS, (subject) => nats.publish(subject)),
+      new Set(publishes),
+    );
+    const subjectsWithWildcards = [...SUBJECTS, '>', '_INBOX.>', '_INBOX.*.x', 'colonnade.publish.v1.*'];
+    assert.deepEqual(
+      await listAllowedSubjects(nats, subjectsWithWildcards, (subject) =>
+        nats.subscribe(subject, { callback() {} }),
+      ),
       new Set(subscribes),
     );
   });
 }
 
 test('EXCHANGE can use its whole account, but cannot see logins or reach other users', async () => {
-  const [inboxes, namesake] = [await open(own('EXCHANGE')), await open(outside('pillar-api').login)];
-  const heard = [inboxes.subscribe('$SYS.REQ.USER.AUTH'), namesake.subscribe('_INBOX.pillar-api.>')];
+  const [inboxes, namesake] = [
+    await open(buildInternalLogin('EXCHANGE')),
+    await open(buildExternalUser('pillar-api').login),
+  ];
+  const subscriptions = [inboxes.subscribe('$SYS.REQ.USER.AUTH'), namesake.subscribe('_INBOX.pillar-api.>')];
   await Promise.all([inboxes.flush(), namesake.flush()]);
-  await open(outside('shop').login);
+  await open(buildExternalUser('shop').login);
   await exchange.ping();
   await assert.rejects(
     inboxes.request('$SYS.REQ.ACCOUNT.OUTSIDE.CONNZ', '', { timeout: 30_000 }),
@@ -106,20 +125,24 @@ test('EXCHANGE can use its whole account, but cannot see logins or reach other u
   );
   await namesake.flush();
   assert.deepEqual(
-    heard.map((one) => one.getReceived()),
+    subscriptions.map((subscription) => subscription.getReceived()),
     [0, 0],
   );
 });
 
 test('a login without a known key is refused', async () => {
-  for (const login of [{}, own('EXCHANGE', crypto.randomUUID()), ...BUS_USERS.map((user) => ({ user }))])
+  for (const login of [
+    {},
+    buildInternalLogin('EXCHANGE', crypto.randomUUID()),
+    ...BUS_USERS.map((user) => ({ user })),
+  ])
     await assert.rejects(open(login), /Authorization/u);
 });
 
 test('copying a page again after a crash adds only its new events, in order', async () => {
   const inbox = exchange.inboxOf('copied');
   await inbox.prepare('first');
-  const ids = Array.from({ length: 60 }, (_, at) => `e${at}`);
+  const ids = Array.from({ length: 60 }, (_, index) => `e${index}`);
   const events = ids.map((id) => ({ id, payload: id }));
   await (await inbox.openPosition()).write('a note is not an event');
   assert.equal(await inbox.readOldestAtMs(), undefined);
@@ -137,15 +160,15 @@ test('a plain nak waits for the backoff of its attempt, and a nak with a delay w
   const inbox = exchange.inboxOf('naks');
   await inbox.prepare('first');
   await inbox.put(['plain', 'delayed'].map((id) => ({ id, payload: id })));
-  const nats = await open({ ...outside('naks').login, inboxPrefix: '_INBOX.naks' });
+  const nats = await open({ ...buildExternalUser('naks').login, inboxPrefix: '_INBOX.naks' });
   const consumer = await jetstream(nats).consumers.get('INBOX_naks', 'naks');
   const [plain, delayed] = [await consumer.next(), await consumer.next()];
   plain?.nak();
   delayed?.nak(1);
-  const again = await consumer.next();
-  assert.deepEqual([again?.string(), again?.info.deliveryCount], ['delayed', 2]);
+  const redelivery = await consumer.next();
+  assert.deepEqual([redelivery?.string(), redelivery?.info.deliveryCount], ['delayed', 2]);
   assert.deepEqual(await inbox.take(10, 0), []);
-  await again?.ackAck();
+  await redelivery?.ackAck();
   await waitFor('one event to be left', async () => (await inbox.readFill()).events === 1);
 });
 
@@ -166,19 +189,19 @@ test('an event that is on its way when a pull is canceled goes to the next pull'
   await inbox.prepare('first');
   await inbox.put([{ id: 'one', payload: '{}' }]);
   const cancel = new AbortController();
-  const taking = inbox.take(10, 30_000, cancel.signal);
+  const pendingTake = inbox.take(10, 30_000, cancel.signal);
   cancel.abort();
-  assert.deepEqual(await taking, []);
+  assert.deepEqual(await pendingTake, []);
   assert.equal((await inbox.take(10, 30_000)).length, 1);
 });
 
 test('a listener hears when its own inbox is deleted', async () => {
-  const heard = new Set<string>();
+  const notifications = new Set<string>();
   const inbox = exchange.inboxOf('watched');
   await inbox.prepare('first');
-  using _other = exchange.inboxOf('other').watch(() => heard.add('other'));
-  using _own = inbox.watch((news) => heard.add(news));
+  using _other = exchange.inboxOf('other').watch(() => notifications.add('other'));
+  using _own = inbox.watch((notification) => notifications.add(notification));
   await inbox.delete();
-  await waitFor('the advisory', () => heard.size > 0);
-  assert.deepEqual([...heard], ['reset']);
+  await waitFor('the advisory', () => notifications.size > 0);
+  assert.deepEqual([...notifications], ['reset']);
 });

@@ -19,31 +19,31 @@ import { waitFor } from '../support/wait-for.ts';
 
 const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 
-const silent = { info: () => {}, warn: () => {}, error: () => {} };
+const silentLogger = { info: () => {}, warn: () => {}, error: () => {} };
 const cli = cliProgram();
-const creds = (dir: string, ...args: string[]) =>
+const runBusCreds = (dir: string, ...args: string[]) =>
   execFileSync(process.execPath, [cli, 'bus', 'creds', '--dir', dir, ...args]);
 
 describe('the shipped NATS configuration', { skip }, () => {
   let dir: TempDir;
   let nats: NatsServer;
   let binary: string;
-  const at = (name: string) => path.join(dir.path, name);
-  const seedOf = async (user: BusUser) => (await readFile(at(`${user}.nk`), 'utf8')).trim();
+  const resolvePath = (name: string) => path.join(dir.path, name);
+  const readSeed = async (user: BusUser) => (await readFile(resolvePath(`${user}.nk`), 'utf8')).trim();
   const install = async ({ certFile, keyFile }: Certificate, caFile: string) => {
-    await copyFile(certFile, at('tls.crt'));
-    await copyFile(keyFile, at('tls.key'));
-    await copyFile(caFile, at('ca.crt'));
+    await copyFile(certFile, resolvePath('tls.crt'));
+    await copyFile(keyFile, resolvePath('tls.key'));
+    await copyFile(caFile, resolvePath('ca.crt'));
   };
   const connectAs = async (
     user: BusUser,
     nkeySeed: string,
-    { servers = nats.url, caFile = at('ca.crt') } = {},
-  ) => connectBus({ servers, user, nkeySeed, name: 'test', caFile, logger: silent });
+    { servers = nats.url, caFile = resolvePath('ca.crt') } = {},
+  ) => connectBus({ servers, user, nkeySeed, name: 'test', caFile, logger: silentLogger });
 
   before(async () => {
     dir = await tempDir('nkeys');
-    creds(dir.path);
+    runBusCreds(dir.path);
     const ca = await makeAuthority(dir.path, 'first');
     await install(await ca.issue('nats'), ca.certFile);
     const configText = renderProductionNatsConfig()
@@ -60,14 +60,14 @@ describe('the shipped NATS configuration', { skip }, () => {
 
   test('accepts every user with the nkey that "bus creds" created', async () => {
     for (const user of BUS_USERS) {
-      await using bus = await connectAs(user, await seedOf(user));
+      await using bus = await connectAs(user, await readSeed(user));
       assert.ok(bus.isConnected(), user);
     }
   });
 
   test('rejects an unknown nkey, a password, and a login without credentials', async () => {
     await assert.rejects(connectAs('operator', createUserNkey().seed), { code: 'bus_unavailable' });
-    const tls = { caFile: at('ca.crt') };
+    const tls = { caFile: resolvePath('ca.crt') };
     await assert.rejects(connect({ servers: nats.url, tls, maxReconnectAttempts: 0 }));
     await assert.rejects(
       connect({ servers: nats.url, tls, user: 'operator', pass: 'operator', maxReconnectAttempts: 0 }),
@@ -76,14 +76,14 @@ describe('the shipped NATS configuration', { skip }, () => {
 
   test('the client rejects a server certificate from another CA', async () => {
     const other = await makeAuthority(dir.path, 'other');
-    await assert.rejects(connectAs('operator', await seedOf('operator'), { caFile: other.certFile }), {
+    await assert.rejects(connectAs('operator', await readSeed('operator'), { caFile: other.certFile }), {
       code: 'bus_unavailable',
       message: /certificate.*COLONNADE_NATS_CA_FILE/u,
     });
   });
 
   test('the client accepts a certificate from a new CA without restarting', async () => {
-    await using bus = await connectAs('hook-runner', await seedOf('hook-runner'));
+    await using bus = await connectAs('hook-runner', await readSeed('hook-runner'));
     const ca = await makeAuthority(dir.path, 'second');
     await install(await ca.issue('nats'), ca.certFile);
     await nats.kill('SIGTERM');
@@ -91,72 +91,80 @@ describe('the shipped NATS configuration', { skip }, () => {
     await nats.restart();
     await waitFor('the connection to the new certificate', () => bus.isConnected());
     await assert.rejects(
-      connectAs('operator', await seedOf('operator'), { caFile: at('first.crt') }),
+      connectAs('operator', await readSeed('operator'), { caFile: resolvePath('first.crt') }),
       'the server kept its old certificate',
     );
   });
 
   /** Reloads the server as described in `docs/operate/install-by-hand.md`. */
   const reload = () => execFileSync(binary, ['--signal', `reload=${nats.pid}`]);
-  const logged = async (text: RegExp) => (await readFile(nats.logFile, 'utf8')).match(text)?.length ?? 0;
+  const countLogMatches = async (text: RegExp) =>
+    (await readFile(nats.logFile, 'utf8')).match(text)?.length ?? 0;
 
   test('a reload keeps existing connections and presents the new certificate to new ones', async () => {
-    const ca = at('ca.crt');
+    const ca = resolvePath('ca.crt');
     const old = path.join(dir.path, 'before.crt');
     await copyFile(ca, old);
-    const shown = await certificateOf(nats);
+    const servedCertificate = await fetchServerCertificate(nats);
     // This client never reconnects, so a dropped connection cannot go unnoticed.
-    const stays = await connect({
+    const openConnection = await connect({
       servers: nats.url,
       tls: { caFile: ca },
       reconnect: false,
-      authenticator: nkeyAuthenticator(Buffer.from(await seedOf('operator'))),
+      authenticator: nkeyAuthenticator(Buffer.from(await readSeed('operator'))),
     });
-    await using service = await connectAs('hook-runner', await seedOf('hook-runner'));
-    const clientId = stays.info?.client_id;
+    await using service = await connectAs('hook-runner', await readSeed('hook-runner'));
+    const clientId = openConnection.info?.client_id;
     const next = await makeAuthority(dir.path, 'third');
     await install(await next.issue('nats'), next.certFile);
-    assert.equal(await certificateOf(nats), shown, 'nobody has said that there is another one');
+    assert.equal(
+      await fetchServerCertificate(nats),
+      servedCertificate,
+      'nobody has said that there is another one',
+    );
     reload();
-    await waitFor('the new certificate', async () => (await certificateOf(nats)) !== shown);
-    await stays.flush();
+    await waitFor(
+      'the new certificate',
+      async () => (await fetchServerCertificate(nats)) !== servedCertificate,
+    );
+    await openConnection.flush();
     assert.deepEqual(
-      [stays.isClosed(), stays.info?.client_id, service.isConnected()],
+      [openConnection.isClosed(), openConnection.info?.client_id, service.isConnected()],
       [false, clientId, true],
     );
-    await using fresh = await connectAs('operator', await seedOf('operator'));
+    await using fresh = await connectAs('operator', await readSeed('operator'));
     assert.ok(fresh.isConnected());
-    await assert.rejects(connectAs('operator', await seedOf('operator'), { caFile: old }), {
+    await assert.rejects(connectAs('operator', await readSeed('operator'), { caFile: old }), {
       code: 'bus_unavailable',
       message: /certificate/u,
     });
-    await stays.close();
+    await openConnection.close();
   });
 
   test('a reload with an invalid certificate file changes nothing, and the server logs the failure', async () => {
-    const shown = await certificateOf(nats);
-    const kept = await readFile(at('tls.crt'));
+    const servedCertificate = await fetchServerCertificate(nats);
+    const originalCertificate = await readFile(resolvePath('tls.crt'));
     const failed = /Failed to reload/gu;
-    const before = await logged(failed);
-    await writeFile(at('tls.crt'), 'half a certif');
+    const before = await countLogMatches(failed);
+    await writeFile(resolvePath('tls.crt'), 'half a certif');
     reload();
-    await waitFor('the refusal in the log', async () => (await logged(failed)) > before);
-    assert.equal(await certificateOf(nats), shown);
-    await using bus = await connectAs('operator', await seedOf('operator'));
+    await waitFor('the refusal in the log', async () => (await countLogMatches(failed)) > before);
+    assert.equal(await fetchServerCertificate(nats), servedCertificate);
+    await using bus = await connectAs('operator', await readSeed('operator'));
     assert.ok(bus.isConnected());
-    await writeFile(at('tls.crt'), kept);
+    await writeFile(resolvePath('tls.crt'), originalCertificate);
   });
 
   test('a new nkey locks out the old one once the server reloads its configuration', async () => {
-    const stolen = await seedOf('tls-rotator');
-    creds(dir.path, 'tls-rotator', '--new');
+    const stolenSeed = await readSeed('tls-rotator');
+    runBusCreds(dir.path, 'tls-rotator', '--new');
     process.kill(nats.pid, 'SIGHUP');
     await waitFor('the old nkey to be refused', async () => {
-      const bus = await connectAs('tls-rotator', stolen).catch(() => undefined);
+      const bus = await connectAs('tls-rotator', stolenSeed).catch(() => undefined);
       await bus?.[Symbol.asyncDispose]();
       return bus === undefined;
     });
-    await using bus = await connectAs('tls-rotator', await seedOf('tls-rotator'));
+    await using bus = await connectAs('tls-rotator', await readSeed('tls-rotator'));
     assert.ok(bus.isConnected());
   });
 });
@@ -164,7 +172,7 @@ describe('the shipped NATS configuration', { skip }, () => {
 /**
  * Returns the certificate that the server currently presents. NATS sends its greeting in plaintext before TLS starts.
  */
-async function certificateOf({ port }: NatsServer): Promise<string> {
+async function fetchServerCertificate({ port }: NatsServer): Promise<string> {
   const socket = connectTcp(port, '127.0.0.1');
   await once(socket, 'data');
   const secured = connectTls({ socket, rejectUnauthorized: false });
@@ -181,12 +189,12 @@ test('the client sends nothing to a remote server without TLS', {
   await using nats = await natsForTests({
     configText: `authorization { users: [{ nkey: ${publicKey} }] }`,
   });
-  const options = { user: 'operator', nkeySeed: seed, name: 'test', logger: silent } as const;
-  await using here = await connectBus({ ...options, servers: nats.url });
-  assert.ok(here.isConnected());
+  const options = { user: 'operator', nkeySeed: seed, name: 'test', logger: silentLogger } as const;
+  await using localBus = await connectBus({ ...options, servers: nats.url });
+  assert.ok(localBus.isConnected());
   // The same server, at an address that the client does not recognize as local.
-  const elsewhere = nats.url.replace('127.0.0.1', '0.0.0.0');
-  await assert.rejects(connectBus({ ...options, servers: elsewhere }), {
+  const nonLoopbackUrl = nats.url.replace('127.0.0.1', '0.0.0.0');
+  await assert.rejects(connectBus({ ...options, servers: nonLoopbackUrl }), {
     code: 'bus_unavailable',
     message: /tls/iu,
   });

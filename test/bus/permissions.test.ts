@@ -22,7 +22,7 @@ import { isRefused } from '../support/bus-refusal.ts';
 import { type RealBus, startRealBus } from '../support/real-bus.ts';
 
 /** Subjects other than endpoints that would be dangerous in the wrong hands. */
-const DANGEROUS = [
+const DANGEROUS_SUBJECTS = [
   ...STREAMS.flatMap((stream) => [
     `$JS.API.STREAM.PURGE.${stream}`,
     `$JS.API.STREAM.DELETE.${stream}`,
@@ -56,17 +56,17 @@ const DANGEROUS = [
   ...(['file', 'webhook'] as const).map(auditAnchorSubject),
   ...BUS_USERS.map(auditSubject),
   ...BUS_USERS.map((user) => `${inboxPrefix(user)}.stolen`),
-  ...ENDPOINTS.map((e) => e.subject),
+  ...ENDPOINTS.map((endpoint) => endpoint.subject),
 ];
 
-const SPIED = ['>', '_INBOX.>', 'colonnade.>', '$JS.>', '$SYS.>', ...DANGEROUS];
+const EAVESDROP_SUBJECTS = ['>', '_INBOX.>', 'colonnade.>', '$JS.>', '$SYS.>', ...DANGEROUS_SUBJECTS];
 
 function matches(pattern: string, subject: string): boolean {
-  const wanted = pattern.split('.');
-  const given = subject.split('.');
+  const patternTokens = pattern.split('.');
+  const subjectTokens = subject.split('.');
   return (
-    wanted.every((w, i) => w === '>' || w === given[i]) &&
-    (wanted.at(-1) === '>' || wanted.length === given.length)
+    patternTokens.every((token, i) => token === '>' || token === subjectTokens[i]) &&
+    (patternTokens.at(-1) === '>' || patternTokens.length === subjectTokens.length)
   );
 }
 
@@ -87,18 +87,25 @@ describe('NATS permissions', () => {
     test(`${user} can publish only to permitted subjects`, async () => {
       const connection = await bus.raw(user);
       const allowed = busRights(user).publish;
-      for (const subject of DANGEROUS) {
+      for (const subject of DANGEROUS_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
-        assert.equal(await isRefused(connection, (c) => c.publish(subject, '{}')), expected, subject);
+        assert.equal(
+          await isRefused(connection, (client) => client.publish(subject, '{}')),
+          expected,
+          subject,
+        );
       }
     });
 
     test(`${user} can subscribe only to permitted subjects`, async () => {
       const connection = await bus.raw(user);
-      const allowed = busRights(user).subscribe.filter((s) => !s.includes(' '));
-      for (const subject of SPIED) {
+      const allowed = busRights(user).subscribe.filter((permission) => !permission.includes(' '));
+      for (const subject of EAVESDROP_SUBJECTS) {
         const expected = !allowed.some((pattern) => matches(pattern, subject));
-        const result = await isRefused(connection, (c) => void c.subscribe(subject, { callback: () => {} }));
+        const result = await isRefused(
+          connection,
+          (client) => void client.subscribe(subject, { callback: () => {} }),
+        );
         assert.equal(result, expected, subject);
       }
     });
@@ -108,19 +115,22 @@ describe('NATS permissions', () => {
     const connection = await bus.raw('crypto-kms');
     const subject = 'colonnade.kms.v1.seal.api';
     assert.equal(
-      await isRefused(connection, (c) => void c.subscribe(subject, { callback: () => {} })),
+      await isRefused(connection, (client) => void client.subscribe(subject, { callback: () => {} })),
       true,
       'no queue',
     );
     assert.equal(
-      await isRefused(connection, (c) => void c.subscribe(subject, { queue: 'mine', callback: () => {} })),
+      await isRefused(
+        connection,
+        (client) => void client.subscribe(subject, { queue: 'mine', callback: () => {} }),
+      ),
       true,
       'another queue',
     );
     assert.equal(
       await isRefused(
         connection,
-        (c) => void c.subscribe(subject, { queue: 'crypto-kms', callback: () => {} }),
+        (client) => void client.subscribe(subject, { queue: 'crypto-kms', callback: () => {} }),
       ),
       false,
       'its own queue',
@@ -128,7 +138,7 @@ describe('NATS permissions', () => {
   });
 
   test('only the provisioner can create or change a stream', async () => {
-    for (const user of BUS_USERS.filter((u) => u !== 'provisioner')) {
+    for (const user of BUS_USERS.filter((candidate) => candidate !== 'provisioner')) {
       const connection = await bus.raw(user);
       const manager = await jetstreamManager(connection, { checkAPI: false, timeout: 500 });
       await assert.rejects(manager.streams.add({ name: 'OTHER', subjects: ['other.>'] }), user);
@@ -139,8 +149,8 @@ describe('NATS permissions', () => {
 
   test('every service can publish its own audit records', async () => {
     for (const user of ['pillar-api', 'pillar-merger', 'crypto-kms', 'audit-sink', 'hook-runner'] as const) {
-      const one = await bus.as(user);
-      const ack = await one.publishDurable(
+      const client = await bus.as(user);
+      const ack = await client.publishDurable(
         { subject: auditSubject(user), msgId: `rights-${user}`, payload: Buffer.from('{}') },
         startCall(30_000),
       );
@@ -155,7 +165,7 @@ describe('NATS permissions', () => {
       for (const subject of CONSUMER_CHANGES) {
         const expected = !allowed.includes(subject);
         assert.equal(
-          await isRefused(connection, (c) => c.publish(subject, '{}')),
+          await isRefused(connection, (client) => client.publish(subject, '{}')),
           expected,
           `${user} ${subject}`,
         );

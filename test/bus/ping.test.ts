@@ -13,7 +13,7 @@ before(async () => {
 });
 after(() => bus[Symbol.asyncDispose]());
 
-const answers = () =>
+const canPing = () =>
   api.ping().then(
     () => true,
     () => false,
@@ -23,31 +23,31 @@ test('a server that hangs behind an open connection does not answer a ping', asy
   await api.ping();
   await bus.nats.kill('SIGSTOP');
   try {
-    await waitFor('it to stand still', async () => !(await answers()));
-    const late = { code: 'bus_unavailable', message: /does not answer within/u };
-    await Promise.all([assert.rejects(api.ping(), late), assert.rejects(api.ping(), late)]);
+    await waitFor('it to stand still', async () => !(await canPing()));
+    const timeoutError = { code: 'bus_unavailable', message: /does not answer within/u };
+    await Promise.all([assert.rejects(api.ping(), timeoutError), assert.rejects(api.ping(), timeoutError)]);
     assert.ok(api.isConnected(), 'the connection is believed to be open');
   } finally {
     await bus.nats.kill('SIGCONT');
   }
-  await waitFor('an answer', answers);
+  await waitFor('an answer', canPing);
 });
 
 test('connecting distinguishes between a server that hangs, one that refuses the login, and no server', async () => {
   const logger = { info: () => {}, warn: () => {}, error: () => {} };
-  const seedOf = { right: bus.nkeySeedOf('operator'), wrong: createUserNkey().seed };
-  const connect = (which: keyof typeof seedOf, servers = bus.nats.url) =>
-    connectInspector({ servers, nkeySeed: seedOf[which], name: 'test', logger });
+  const seeds = { right: bus.nkeySeedOf('operator'), wrong: createUserNkey().seed };
+  const connect = (seedKind: keyof typeof seeds, servers = bus.nats.url) =>
+    connectInspector({ servers, nkeySeed: seeds[seedKind], name: 'test', logger });
   await assert.rejects(connect('wrong'), { message: /does not accept user operator: / });
   await assert.rejects(connect('right', 'nats://127.0.0.1:9'), { message: /cannot be reached: / });
   await bus.nats.kill('SIGSTOP');
   try {
-    await waitFor('it to stand still', async () => !(await answers()));
+    await waitFor('it to stand still', async () => !(await canPing()));
     await assert.rejects(connect('right'), { message: /does not answer within 5000 ms$/ });
   } finally {
     await bus.nats.kill('SIGCONT');
   }
-  await waitFor('an answer', answers);
+  await waitFor('an answer', canPing);
 });
 
 test('a ping fails while the server is down and succeeds once it is back', async () => {
@@ -55,5 +55,5 @@ test('a ping fails while the server is down and succeeds once it is back', async
   await waitFor('the loss of the connection', () => !api.isConnected());
   await assert.rejects(api.ping(), { code: 'bus_unavailable', message: 'the bus is not connected' });
   await bus.nats.restart();
-  await waitFor('an answer', answers);
+  await waitFor('an answer', canPing);
 });

@@ -20,8 +20,8 @@ const DONE = 'streams and consumers are as they should be\n';
 type Outcome = { code: unknown; stdout: string; stderr: string };
 
 test('provision.ts mongo-roles prints both roles for the database', () => {
-  const printed = execFileSync(process.execPath, [SCRIPT, 'mongo-roles', 'shop'], { encoding: 'utf8' });
-  assert.deepEqual(JSON.parse(printed), [apiRole('shop'), mergerRole('shop')]);
+  const output = execFileSync(process.execPath, [SCRIPT, 'mongo-roles', 'shop'], { encoding: 'utf8' });
+  assert.deepEqual(JSON.parse(output), [apiRole('shop'), mergerRole('shop')]);
 });
 
 describe('provision.ts streams', () => {
@@ -44,7 +44,7 @@ describe('provision.ts streams', () => {
     );
     return promise;
   };
-  const space = async () => (await manager.streams.info(AUDIT_STREAM)).config.max_bytes;
+  const readAuditCapacity = async () => (await manager.streams.info(AUDIT_STREAM)).config.max_bytes;
   const hasWebhook = () =>
     manager.consumers.info(AUDIT_STREAM, auditWebhookConsumer.durable).then(
       () => true,
@@ -60,28 +60,28 @@ describe('provision.ts streams', () => {
   test("changes nothing without a setting, except to update consumers to this version's definition", async () => {
     const { stream, durable, ackWaitMs } = hooksConsumer;
     await manager.consumers.update(stream, durable, { ack_wait: 15_000_000_000 });
-    const bytes = await space();
+    const bytes = await readAuditCapacity();
     const { code, stdout } = await provision([]);
     assert.deepEqual([code, stdout], [0, `EVENTS hook-runner: ack_wait 15000000000 -> 3000000000\n${DONE}`]);
     assert.equal((await manager.consumers.info(stream, durable)).config.ack_wait, ackWaitMs * 1_000_000);
-    assert.deepEqual([await space(), await hasWebhook()], [bytes, true]);
+    assert.deepEqual([await readAuditCapacity(), await hasWebhook()], [bytes, true]);
     assert.deepEqual(await provision([]), { code: 0, stdout: DONE, stderr: '' });
   });
 
   test('shrinks a stream or removes a reader only with an explicit option, and never in a dry run', async () => {
-    const bytes = await space();
-    const less = { AUDIT_MAX_MIB: '8', AUDIT_WEBHOOK: 'false' };
-    const refused = await provision([], less);
+    const bytes = await readAuditCapacity();
+    const reducedSettings = { AUDIT_MAX_MIB: '8', AUDIT_WEBHOOK: 'false' };
+    const refused = await provision([], reducedSettings);
     assert.equal(refused.code, 1);
     assert.match(refused.stderr, /nothing was changed.* add --audit-max-mib 8 --drop-webhook$/mu);
-    const dry = await provision(['--dry-run', '--audit-max-mib', '8', '--drop-webhook']);
-    assert.equal(dry.code, 0, dry.stderr);
-    assert.match(dry.stdout, /^AUDIT: max_bytes 16777216 -> 8388608\n/u);
-    assert.match(dry.stdout, /^AUDIT webhook: removed; 0 messages wait for it\nnothing was changed/mu);
+    const dryRun = await provision(['--dry-run', '--audit-max-mib', '8', '--drop-webhook']);
+    assert.equal(dryRun.code, 0, dryRun.stderr);
+    assert.match(dryRun.stdout, /^AUDIT: max_bytes 16777216 -> 8388608\n/u);
+    assert.match(dryRun.stdout, /^AUDIT webhook: removed; 0 messages wait for it\nnothing was changed/mu);
     assert.equal((await provision(['--dryrun'])).code, 2);
-    assert.deepEqual([await space(), await hasWebhook()], [bytes, true]);
+    assert.deepEqual([await readAuditCapacity(), await hasWebhook()], [bytes, true]);
     assert.equal((await provision(['--audit-max-mib', '8'])).code, 0);
-    assert.deepEqual([await space(), await hasWebhook()], [bytes / 2, true]);
+    assert.deepEqual([await readAuditCapacity(), await hasWebhook()], [bytes / 2, true]);
   });
 
   test('removing a reader records the messages that it never received', async () => {

@@ -16,10 +16,10 @@ test('a repeatedly refused login succeeds once the server knows the nkey again',
   skip,
 }, async () => {
   const { seed, publicKey } = createUserNkey();
-  const knowing = (key: string) => `authorization { users: [{ nkey: ${key} }] }`;
-  await using nats = await natsForTests({ configText: knowing(publicKey) });
+  const renderAuthConfig = (key: string) => `authorization { users: [{ nkey: ${key} }] }`;
+  await using nats = await natsForTests({ configText: renderAuthConfig(publicKey) });
   const configure = async (key: string) => {
-    await writeFile(path.join(path.dirname(nats.logFile), 'nats.conf'), knowing(key));
+    await writeFile(path.join(path.dirname(nats.logFile), 'nats.conf'), renderAuthConfig(key));
     process.kill(nats.pid, 'SIGHUP');
   };
   await using bus = await connectBus({
@@ -30,9 +30,9 @@ test('a repeatedly refused login succeeds once the server knows the nkey again',
     logger,
   });
   await configure(createUserNkey().publicKey);
-  const refusals = async () =>
+  const countRefusals = async () =>
     (await readFile(nats.logFile, 'utf8')).match(/authentication error/gu)?.length ?? 0;
-  await waitFor('three refusals', async () => (await refusals()) >= 3, { limitMs: 30_000 });
+  await waitFor('three refusals', async () => (await countRefusals()) >= 3, { limitMs: 30_000 });
   assert.equal(bus.isConnected(), false);
   await configure(publicKey);
   await waitFor('the connection', () => bus.isConnected(), { limitMs: 30_000 });
@@ -40,18 +40,21 @@ test('a repeatedly refused login succeeds once the server knows the nkey again',
 
 test('a permanently closed connection is reported, unless the close was expected', { skip }, async () => {
   await using nats = await natsForTests({ configText: '' });
-  const told: ColonnadeError[] = [];
+  const closeErrors: ColonnadeError[] = [];
   const open = async () => {
     const connection = await connect({ servers: nats.url });
-    return { connection, watch: watchConnection(connection, { logger, onClosed: (e) => told.push(e) }) };
+    return {
+      connection,
+      watch: watchConnection(connection, { logger, onClosed: (error) => closeErrors.push(error) }),
+    };
   };
   const expected = await open();
   expected.watch.expectEnd();
   await expected.connection.close();
-  assert.equal(told.length, 0);
+  assert.equal(closeErrors.length, 0);
   const other = await open();
   await other.connection.close();
-  await waitFor('the end to be told', () => told.length === 1);
-  assert.match(told[0]?.message ?? '', /will not reconnect/u);
+  await waitFor('the end to be told', () => closeErrors.length === 1);
+  assert.match(closeErrors[0]?.message ?? '', /will not reconnect/u);
   assert.equal(other.watch.isConnected(), false);
 });

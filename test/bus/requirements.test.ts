@@ -37,7 +37,7 @@ for (const [setting, options] of Object.entries({
   'max_ack_pending of 4096': { server: 'jetstream { limits { max_ack_pending: 1000 } }' },
   "account's max_file": {
     account: 'jetstream { max_file: 8MB }',
-    denies: (one: string) => one === '$JS.API.INFO',
+    denies: (subject: string) => subject === '$JS.API.INFO',
   },
 })) {
   test(`a limit that cannot be read is named when it is reached: ${setting}`, async () => {
@@ -60,24 +60,27 @@ test("NATS's default max_payload gets a warning, and is named by every message t
   await using nats = await startSharedAccount({ server: '' });
   await nats.provision({ kmsState: true });
   const [kms, api] = [await nats.startService('crypto-kms'), await nats.startService('pillar-api')];
-  assert.equal(nats.warnings.filter((one) => /set max_payload to at least 4194304/u.test(one)).length, 3);
+  assert.equal(
+    nats.warnings.filter((warning) => /set max_payload to at least 4194304/u.test(warning)).length,
+    3,
+  );
   const payload = Buffer.alloc(2 * MIB);
   const message = /is over NATS's max_payload of 1048576 bytes/u;
   const call = startCall(30_000);
-  const largeAnswer = { ...kmsJwks, wire: { writeResponse: () => payload } };
+  const largeReply = { ...kmsJwks, wire: { writeResponse: () => payload } };
   await using _ = await kms.serve({ name: 'crypto-kms', version: '1.0.0', description: '' }, [
-    route(largeAnswer, async () => ({}) as never),
+    route(largeReply, async () => ({}) as never),
   ]);
   const largeRequest = { ...kmsJwks, wire: { writeRequest: () => payload } };
   for (const endpoint of [kmsJwks, largeRequest])
     await assert.rejects(api.request(endpoint, {}, call), { code: 'too_large', message });
   // Writers retry this code, so no record is dropped before the limit is raised.
-  const kept = { code: 'bus_unavailable', message };
+  const unavailableError = { code: 'bus_unavailable', message };
   await assert.rejects(
     api.publishDurable({ subject: auditSubject('pillar-api'), msgId: '1', payload }, call),
-    kept,
+    unavailableError,
   );
-  await assert.rejects(kms.appendEntry(KMS_SNAPSHOT_SUBJECT, payload), kept);
+  await assert.rejects(kms.appendEntry(KMS_SNAPSHOT_SUBJECT, payload), unavailableError);
 });
 
 describe('in operator mode', () => {
@@ -103,9 +106,12 @@ describe('in operator mode', () => {
   test('credentials that are incomplete, too long or from another operator each get their own message', async () => {
     await using nats = await natsForTests({ configText });
     const { publish, subscribe } = busRights('pillar-api');
-    const long = operator.issueCreds('any', { publish: { allow: publish }, subscribe: { allow: subscribe } });
-    await assert.rejects(login(nats.url, long, 1000), /set max_control_line to 16384/u);
-    await assert.rejects(login(nats.url, long.slice(0, -60)), /use the whole \.creds file/u);
+    const longCreds = operator.issueCreds('any', {
+      publish: { allow: publish },
+      subscribe: { allow: subscribe },
+    });
+    await assert.rejects(login(nats.url, longCreds, 1000), /set max_control_line to 16384/u);
+    await assert.rejects(login(nats.url, longCreds.slice(0, -60)), /use the whole \.creds file/u);
     await assert.rejects(login(nats.url, createNatsOperator().issueCreds('any')), /does not accept user/u);
   });
 });

@@ -19,7 +19,7 @@ import { type RealBus, startRealBus } from '../support/real-bus.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const HEX = 'ab'.repeat(32);
-const AMPLE_MS = 30_000;
+const LONG_TIMEOUT_MS = 30_000;
 
 describe('a service on the bus', () => {
   let bus: RealBus;
@@ -28,7 +28,7 @@ describe('a service on the bus', () => {
   let attacker: NatsConnection;
   let handled = 0;
   let frozenMs = 0;
-  const mayAnswer = Promise.withResolvers<void>();
+  const replyGate = Promise.withResolvers<void>();
 
   before(async () => {
     bus = await startRealBus();
@@ -41,7 +41,7 @@ describe('a service on the bus', () => {
         if (sha256_hex.startsWith('ee')) throw new ColonnadeError('forbidden', 'not for you', missing('é\n'));
         if (sha256_hex.startsWith('ff')) throw new Error('plaintext-of-a-secret');
         if (sha256_hex.startsWith('bb')) frozenMs += 300;
-        if (sha256_hex.startsWith('dd')) await mayAnswer.promise;
+        if (sha256_hex.startsWith('dd')) await replyGate.promise;
         return { mac_hex: sha256_hex };
       }),
       route(kmsJwks, async () => ({ issuer: 'x', keys: [], master_kids: [] })),
@@ -51,7 +51,9 @@ describe('a service on the bus', () => {
   after(async () => bus[Symbol.asyncDispose]());
 
   test('answers a request', async () => {
-    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS)), { mac_hex: HEX });
+    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(LONG_TIMEOUT_MS)), {
+      mac_hex: HEX,
+    });
   });
 
   test('a request waits for a hook-runner that takes over, and arrives once', async () => {
@@ -61,33 +63,39 @@ describe('a service on the bus', () => {
     await assert.rejects(api.request(hooksGenerate, { all: false }, startCall(1000)), {
       code: 'unavailable',
     });
-    const arrived: unknown[] = [];
+    const received: unknown[] = [];
     await using _served = await runner.serve({ name: 'hook-runner', version: '0.1.0', description: 'test' }, [
-      route(hooksGenerate, async (asked) => {
-        arrived.push(asked.all);
+      route(hooksGenerate, async (request) => {
+        received.push(request.all);
         return {};
       }),
     ]);
     await waiting;
-    assert.deepEqual(arrived, [true]);
+    assert.deepEqual(received, [true]);
   });
 
   test('requests stop waiting for a hook-runner that does not come back', async () => {
-    const ask = () => api.request(hooksGenerate, { all: true }, startCall(60_000));
-    await assert.rejects(ask(), /no service answers/u);
-    const later = () => api.request(kmsJwks, {}, startCall(30_000));
-    await assert.rejects(Promise.race([ask(), later().then(later)]), /no service answers/u);
+    const requestGeneration = () => api.request(hooksGenerate, { all: true }, startCall(60_000));
+    await assert.rejects(requestGeneration(), /no service answers/u);
+    const requestJwks = () => api.request(kmsJwks, {}, startCall(30_000));
+    await assert.rejects(
+      Promise.race([requestGeneration(), requestJwks().then(requestJwks)]),
+      /no service answers/u,
+    );
   });
 
   test('an error keeps its code and reason, and an unexpected error does not reveal its cause', async () => {
-    await assert.rejects(api.request(kmsMac, { sha256_hex: `ee${HEX.slice(2)}` }, startCall(AMPLE_MS)), {
-      code: 'forbidden',
-      message: 'not for you',
-      reason: 'missing',
-      details: { kind: 'é\n' },
-    });
     await assert.rejects(
-      api.request(kmsMac, { sha256_hex: `ff${HEX.slice(2)}` }, startCall(AMPLE_MS)),
+      api.request(kmsMac, { sha256_hex: `ee${HEX.slice(2)}` }, startCall(LONG_TIMEOUT_MS)),
+      {
+        code: 'forbidden',
+        message: 'not for you',
+        reason: 'missing',
+        details: { kind: 'é\n' },
+      },
+    );
+    await assert.rejects(
+      api.request(kmsMac, { sha256_hex: `ff${HEX.slice(2)}` }, startCall(LONG_TIMEOUT_MS)),
       (error) => {
         assert.ok(error instanceof ColonnadeError);
         assert.equal(error.code, 'internal');
@@ -108,9 +116,9 @@ describe('a service on the bus', () => {
   ] as const) {
     test(`${name} is refused through the micro error headers, before the handler`, async () => {
       const before = handled;
-      const answer = await attacker.request(kmsMac.subject, payload, { timeout: AMPLE_MS });
-      assert.equal(answer.headers?.get('Nats-Service-Error'), code);
-      assert.equal(answer.headers?.get('Nats-Service-Error-Code'), '400');
+      const reply = await attacker.request(kmsMac.subject, payload, { timeout: LONG_TIMEOUT_MS });
+      assert.equal(reply.headers?.get('Nats-Service-Error'), code);
+      assert.equal(reply.headers?.get('Nats-Service-Error-Code'), '400');
       assert.equal(handled, before);
     });
   }
@@ -118,31 +126,33 @@ describe('a service on the bus', () => {
   test('an error message truncated in the middle of a character does not crash the service', async () => {
     const fields = Array.from({ length: 40 }, (_, i) => `"${'x'.repeat(i % 3)}${'😀'.repeat(32)}${i}":1`);
     for (let shift = 0; shift < 2; shift += 1) {
-      const payload = `{${fields.map((f) => f.replace('"', `"${'y'.repeat(shift)}`)).join(',')}}`;
-      const answer = await attacker.request(kmsMac.subject, payload, { timeout: AMPLE_MS });
-      assert.equal(answer.headers?.get('Nats-Service-Error'), 'bad_request');
+      const payload = `{${fields.map((field) => field.replace('"', `"${'y'.repeat(shift)}`)).join(',')}}`;
+      const reply = await attacker.request(kmsMac.subject, payload, { timeout: LONG_TIMEOUT_MS });
+      assert.equal(reply.headers?.get('Nats-Service-Error'), 'bad_request');
     }
-    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS)), { mac_hex: HEX });
+    assert.deepEqual(await api.request(kmsMac, { sha256_hex: HEX }, startCall(LONG_TIMEOUT_MS)), {
+      mac_hex: HEX,
+    });
   });
 
   test("a stolen credential can overhear its user's responses, but cannot read those that contain a secret", async () => {
-    const heard: Msg[] = [];
-    attacker.subscribe('_INBOX.pillar-api.>', { callback: (_, message) => void heard.push(message) });
+    const messages: Msg[] = [];
+    attacker.subscribe('_INBOX.pillar-api.>', { callback: (_, message) => void messages.push(message) });
     await attacker.flush();
-    const answer = await api.request(
+    const reply = await api.request(
       kmsIssueMaster,
       { grant: 'x', master: 'm1', lifetime_s: 60 },
-      startCall(AMPLE_MS),
+      startCall(LONG_TIMEOUT_MS),
     );
-    assert.equal(answer.token, 'a-token-of-a-master');
-    await waitFor('the thief to hear it', () => heard.length > 0);
-    assert.ok(heard.every((m) => !Buffer.from(m.data).includes('a-token')));
+    assert.equal(reply.token, 'a-token-of-a-master');
+    await waitFor('the thief to hear it', () => messages.length > 0);
+    assert.ok(messages.every((message) => !Buffer.from(message.data).includes('a-token')));
   });
 
   test('a response with a secret is sent only to a caller that can decrypt it', async () => {
     const payload = '{"grant":"x","lifetime_s":60,"master":"m1"}';
-    const answer = await attacker.request(kmsIssueMaster.subject, payload, { timeout: AMPLE_MS });
-    assert.equal(answer.headers?.get('Nats-Service-Error'), 'bad_request');
+    const reply = await attacker.request(kmsIssueMaster.subject, payload, { timeout: LONG_TIMEOUT_MS });
+    assert.equal(reply.headers?.get('Nats-Service-Error'), 'bad_request');
   });
 
   test('a request with no time left is not sent, and one with no responder fails immediately', async () => {
@@ -158,20 +168,20 @@ describe('a service on the bus', () => {
   test('an expired request is neither handled nor answered', async (t) => {
     frozenMs = performance.now();
     t.mock.method(performance, 'now', () => frozenMs);
-    const ask = (sha256_hex: string, budgetMs: number) => {
-      const head = headers();
-      head.set('Colonnade-Budget-Ms', String(budgetMs));
+    const requestMac = (sha256_hex: string, budgetMs: number) => {
+      const requestHeaders = headers();
+      requestHeaders.set('Colonnade-Budget-Ms', String(budgetMs));
       return attacker.request(kmsMac.subject, JSON.stringify({ sha256_hex }), {
         timeout: 5000,
-        headers: head,
+        headers: requestHeaders,
       });
     };
     const before = handled;
     // The requests arrive together, and the first blocks the event loop past the deadlines of the others.
     const [long, second, third] = await Promise.all([
-      ask(`bb${HEX.slice(2)}`, 100),
-      ask(HEX, 100),
-      ask(HEX, 5000),
+      requestMac(`bb${HEX.slice(2)}`, 100),
+      requestMac(HEX, 100),
+      requestMac(HEX, 5000),
     ]);
     assert.equal(long?.headers?.get('Nats-Service-Error'), 'unavailable');
     assert.equal(second?.headers?.get('Nats-Service-Error'), 'unavailable');
@@ -188,8 +198,10 @@ describe('a service on the bus', () => {
     });
     await merger.flush();
     for (payload of ['nonsense', '{"more":1}', '']) {
-      const ask = { master: 'm1', minion_id: 'a', pillarenv: 'base' } as const;
-      await assert.rejects(api.request(mergerExplain, ask, startCall(AMPLE_MS)), { code: 'internal' });
+      const request = { master: 'm1', minion_id: 'a', pillarenv: 'base' } as const;
+      await assert.rejects(api.request(mergerExplain, request, startCall(LONG_TIMEOUT_MS)), {
+        code: 'internal',
+      });
     }
     subscription.unsubscribe();
     await merger.flush();
@@ -200,7 +212,7 @@ describe('a service on the bus', () => {
     const manager = await jetstreamManager(provisioner, { checkAPI: false });
     await api.publishDurable(
       { subject: auditSubject('pillar-api'), msgId: 'kept', payload: Buffer.from('{}') },
-      startCall(AMPLE_MS),
+      startCall(LONG_TIMEOUT_MS),
     );
     const before = (await manager.streams.info('AUDIT')).state;
     const operator = await bus.raw('operator');
@@ -218,7 +230,7 @@ describe('a service on the bus', () => {
     await attacker.flush();
     await operator.flush();
     // Once this response arrives, every request above has been handled.
-    await api.request(kmsMac, { sha256_hex: HEX }, startCall(AMPLE_MS));
+    await api.request(kmsMac, { sha256_hex: HEX }, startCall(LONG_TIMEOUT_MS));
     const state = (await manager.streams.info('AUDIT')).state;
     assert.deepEqual([state.messages, state.last_seq], [before.messages, before.last_seq]);
   });
@@ -226,23 +238,23 @@ describe('a service on the bus', () => {
   test('the operator sees the service through PING, INFO and STATS', async () => {
     const operator = await bus.raw('operator');
     for (const verb of ['PING', 'INFO', 'STATS']) {
-      const answer: Msg = await operator.request(`$SRV.${verb}.crypto-kms`, '', { timeout: AMPLE_MS });
-      assert.equal(answer.json<{ name: string }>().name, 'crypto-kms');
+      const reply: Msg = await operator.request(`$SRV.${verb}.crypto-kms`, '', { timeout: LONG_TIMEOUT_MS });
+      assert.equal(reply.json<{ name: string }>().name, 'crypto-kms');
     }
   });
 
   test('too many concurrent requests get an overloaded error', async () => {
     const codes: string[] = [];
-    const all = Array.from({ length: 60 }, () =>
-      api.request(kmsMac, { sha256_hex: `dd${HEX.slice(2)}` }, startCall(AMPLE_MS)).then(
+    const requests = Array.from({ length: 60 }, () =>
+      api.request(kmsMac, { sha256_hex: `dd${HEX.slice(2)}` }, startCall(LONG_TIMEOUT_MS)).then(
         () => codes.push('ok'),
         ({ code }: ColonnadeError) => codes.push(code),
       ),
     );
-    await waitFor('the refusals', () => codes.length >= 40).finally(mayAnswer.resolve);
-    await Promise.all(all);
-    assert.equal(codes.filter((c) => c === 'ok').length, 20);
-    assert.equal(codes.filter((c) => c === 'overloaded').length, 40);
+    await waitFor('the refusals', () => codes.length >= 40).finally(replyGate.resolve);
+    await Promise.all(requests);
+    assert.equal(codes.filter((code) => code === 'ok').length, 20);
+    assert.equal(codes.filter((code) => code === 'overloaded').length, 40);
   });
 
   test('a message over the limit is refused before it is sent', async () => {
@@ -253,7 +265,7 @@ describe('a service on the bus', () => {
           msgId: 'big',
           payload: new Uint8Array(LIMITS.natsPayloadBytes + 1),
         },
-        startCall(AMPLE_MS),
+        startCall(LONG_TIMEOUT_MS),
       ),
       { code: 'too_large' },
     );
@@ -261,33 +273,36 @@ describe('a service on the bus', () => {
 
   test('a reused message ID is an error, unless the sender allows duplicates', async () => {
     const message = { subject: auditSubject('pillar-api'), msgId: 'twice', payload: Buffer.from('{}') };
-    await api.publishDurable(message, startCall(AMPLE_MS));
-    await assert.rejects(api.publishDurable(message, startCall(AMPLE_MS)), { code: 'duplicate' });
-    const again = await api.publishDurable({ ...message, allowDuplicate: true }, startCall(AMPLE_MS));
-    assert.equal(again.duplicate, true);
+    await api.publishDurable(message, startCall(LONG_TIMEOUT_MS));
+    await assert.rejects(api.publishDurable(message, startCall(LONG_TIMEOUT_MS)), { code: 'duplicate' });
+    const duplicateAck = await api.publishDurable(
+      { ...message, allowDuplicate: true },
+      startCall(LONG_TIMEOUT_MS),
+    );
+    assert.equal(duplicateAck.duplicate, true);
   });
 
   test('malformed trace and budget headers are ignored', async () => {
-    const head = headers();
-    head.set('traceparent', 'garbage');
-    head.set('Colonnade-Budget-Ms', '-5');
-    const answer = await attacker.request(kmsMac.subject, `{"sha256_hex":"${HEX}"}`, {
-      timeout: AMPLE_MS,
-      headers: head,
+    const requestHeaders = headers();
+    requestHeaders.set('traceparent', 'garbage');
+    requestHeaders.set('Colonnade-Budget-Ms', '-5');
+    const reply = await attacker.request(kmsMac.subject, `{"sha256_hex":"${HEX}"}`, {
+      timeout: LONG_TIMEOUT_MS,
+      headers: requestHeaders,
     });
-    assert.equal(answer.headers?.get('Nats-Service-Error') ?? '', '');
+    assert.equal(reply.headers?.get('Nats-Service-Error') ?? '', '');
   });
 
   test('the service responds again after a server restart', async () => {
     await bus.nats.restart();
     const deadline = performance.now() + 15_000;
     for (;;) {
-      const answer = await api
+      const reply = await api
         .request(kmsMac, { sha256_hex: HEX }, startCall(500))
-        .catch((e: ColonnadeError) => e.code);
-      if (typeof answer !== 'string') break;
-      assert.ok(performance.now() < deadline, `still ${answer}`);
-      await new Promise((r) => setTimeout(r, 50));
+        .catch((error: ColonnadeError) => error.code);
+      if (typeof reply !== 'string') break;
+      assert.ok(performance.now() < deadline, `still ${reply}`);
+      await new Promise((resolve) => setTimeout(resolve, 50));
     }
   });
 });

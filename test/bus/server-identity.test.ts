@@ -19,8 +19,8 @@ import { waitFor } from '../support/wait-for.ts';
 
 const skip = skipWithoutPrograms('openssl') || (await skipWithout('nats'));
 
-const hasIpv6 = Object.values(networkInterfaces()).some((all) =>
-  all?.some(({ address }) => address === '::1'),
+const hasIpv6 = Object.values(networkInterfaces()).some((addresses) =>
+  addresses?.some(({ address }) => address === '::1'),
 );
 
 describe("the name in a NATS server's certificate", { skip }, () => {
@@ -33,7 +33,7 @@ describe("the name in a NATS server's certificate", { skip }, () => {
   });
   after(() => dir[Symbol.asyncDispose]());
 
-  async function serve(address: string, names: string[], more = '') {
+  async function serve(address: string, names: string[], extraConfig = '') {
     const port = await freePort();
     const { certFile, keyFile } = await ca.issue(`nats-${port}`, names);
     const [config, logFile] = [path.join(dir.path, `${port}.conf`), path.join(dir.path, `${port}.log`)];
@@ -42,7 +42,7 @@ describe("the name in a NATS server's certificate", { skip }, () => {
       `listen: "${address}:${port}"
 tls { cert_file: "${certFile}", key_file: "${keyFile}", timeout: 30 }
 authorization { users: [{ nkey: ${publicKey} }], timeout: 30 }
-${more}`,
+${extraConfig}`,
     );
     const { path: command } = await findNatsServer({ report: () => {} });
     const child = await startChild({ command, args: ['-c', config], logFile, stopSignal: 'SIGKILL' });
@@ -51,12 +51,12 @@ ${more}`,
   }
 
   async function connectTo(servers: string, hostName = 'elsewhere') {
-    const logged: string[] = [];
-    const log = (fields: { status?: string }, message: string) => logged.push(fields.status ?? message);
+    const logLines: string[] = [];
+    const log = (fields: { status?: string }, message: string) => logLines.push(fields.status ?? message);
     const logger = { info: log, warn: log, error: log };
     const login = { user: 'operator', nkeySeed: seed, name: 'test' } as const;
     const bus = await connectBus({ ...login, servers, caFile: ca.certFile, hostName, logger });
-    return Object.assign(bus, { logged });
+    return Object.assign(bus, { logged: logLines });
   }
 
   test('may be the IP address in the URL', async () => {
@@ -73,8 +73,8 @@ ${more}`,
 
   test('may not be the address of another server, even one in the list', async () => {
     await using nats = await serve('127.0.0.2', ['IP:127.0.0.3']);
-    const absent = `tls://127.0.0.3:${await freePort()}`;
-    await assert.rejects(connectTo(`${absent},${nats.url}`, '127.0.0.3'), {
+    const unreachableUrl = `tls://127.0.0.3:${await freePort()}`;
+    await assert.rejects(connectTo(`${unreachableUrl},${nats.url}`, '127.0.0.3'), {
       code: 'bus_unavailable',
       message: /its certificate is not for 127\.0\.0\.2 but for IP Address:127\.0\.0\.3/u,
     });
@@ -108,10 +108,10 @@ ${more}`,
     const route = await freePort();
     const cluster = (fields: string) => `cluster { name: test, ${fields} }`;
     await using first = await serve('127.0.0.2', ['IP:127.0.0.2'], cluster(`listen: "127.0.0.1:${route}"`));
-    const joining = cluster(`listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:${route}"]`);
-    await using second = await serve('127.0.0.3', ['IP:127.0.0.3'], joining);
+    const joinConfig = cluster(`listen: "127.0.0.1:-1", routes: ["nats://127.0.0.1:${route}"]`);
+    await using second = await serve('127.0.0.3', ['IP:127.0.0.3'], joinConfig);
     await waitFor('the first server to advertise the second', async () =>
-      (await greetingOf(first.url)).includes(new URL(second.url).host),
+      (await readGreeting(first.url)).includes(new URL(second.url).host),
     );
     await using bus = await connectTo(first.url);
     first.signal('SIGKILL');
@@ -121,7 +121,7 @@ ${more}`,
 });
 
 /** NATS lists the servers of its cluster in plaintext, before TLS starts. */
-async function greetingOf(url: string): Promise<string> {
+async function readGreeting(url: string): Promise<string> {
   const { hostname, port } = new URL(url);
   const socket = connect(Number(port), hostname);
   const [greeting] = await once(socket, 'data').finally(() => socket.destroy());

@@ -10,14 +10,20 @@ const start = (space: string) =>
     account: `jetstream: { max_file: ${space} }`,
   });
 
-async function sizeAfter(nats: Awaited<ReturnType<typeof start>>, settings: StreamSettings): Promise<number> {
+async function provisionAndReadSize(
+  nats: Awaited<ReturnType<typeof start>>,
+  settings: StreamSettings,
+): Promise<number> {
   await nats.provision(settings);
   return (await nats.shop.streams.info('EVENTS_EXTERNAL')).config.max_bytes / MIB;
 }
 
 test('a new installation gets 2 GiB for the events of services, and keeps it', async () => {
   await using nats = await start('4GB');
-  assert.deepEqual([await sizeAfter(nats, DEFAULTS), await sizeAfter(nats, {})], [2048, 2048]);
+  assert.deepEqual(
+    [await provisionAndReadSize(nats, DEFAULTS), await provisionAndReadSize(nats, {})],
+    [2048, 2048],
+  );
   const { changes } = await (await nats.as('provisioner')).planStreams({ maxServiceEventsBytes: MIB });
   assert.deepEqual(
     changes.map(({ removedBy }) => removedBy),
@@ -27,13 +33,16 @@ test('a new installation gets 2 GiB for the events of services, and keeps it', a
 
 test('an existing installation keeps a quarter of EVENTS until the size is set', async () => {
   await using nats = await start('4GB');
-  assert.deepEqual([await sizeAfter(nats, {}), await sizeAfter(nats, DEFAULTS)], [4, 4]);
-  assert.equal(await sizeAfter(nats, { maxEventsBytes: 32 * MIB }), 8);
-  assert.equal(await sizeAfter(nats, { maxServiceEventsBytes: 100 * MIB }), 100);
+  assert.deepEqual(
+    [await provisionAndReadSize(nats, {}), await provisionAndReadSize(nats, DEFAULTS)],
+    [4, 4],
+  );
+  assert.equal(await provisionAndReadSize(nats, { maxEventsBytes: 32 * MIB }), 8);
+  assert.equal(await provisionAndReadSize(nats, { maxServiceEventsBytes: 100 * MIB }), 100);
 });
 
 test('an account without the space gets a quarter of EVENTS, and a warning', async () => {
   await using nats = await start('100MB');
-  assert.equal(await sizeAfter(nats, DEFAULTS), 4);
+  assert.equal(await provisionAndReadSize(nats, DEFAULTS), 4);
   assert.match(nats.warnings.join(), /SERVICE_EVENTS_MAX_MIB/u);
 });

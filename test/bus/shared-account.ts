@@ -18,24 +18,27 @@ type Options = {
 /** Starts a nats-server on which Colonnade's users share an account with a shop. */
 export async function startSharedAccount(options: Options = {}) {
   const { server = 'max_payload: 4MB', account = 'jetstream: enabled', denies } = options;
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const keys = new Map(BUS_USERS.map((user) => [user, createUserNkey()]));
   const users = [...keys].map(([user, { publicKey: nkey }]) => {
     const { publish, subscribe } = busRights(user);
-    return { nkey, permissions: { publish: publish.filter((one) => !denies?.(one, user)), subscribe } };
+    return {
+      nkey,
+      permissions: { publish: publish.filter((subject) => !denies?.(subject, user)), subscribe },
+    };
   });
-  const everyone = JSON.stringify([...users, { user: 'shop', password: 'shop' }], undefined, 1);
-  const configText = `${server}\naccounts { APPS {\n${account}\nusers: ${everyone}\n} }\n`;
-  const { url: servers } = owned.use(await natsForTests({ configText }));
-  const connection = owned.adopt(await connect({ servers, user: 'shop', pass: 'shop' }), (one) =>
-    one.close(),
+  const usersJson = JSON.stringify([...users, { user: 'shop', password: 'shop' }], undefined, 1);
+  const configText = `${server}\naccounts { APPS {\n${account}\nusers: ${usersJson}\n} }\n`;
+  const { url: servers } = resources.use(await natsForTests({ configText }));
+  const connection = resources.adopt(await connect({ servers, user: 'shop', pass: 'shop' }), (client) =>
+    client.close(),
   );
   const shop = await jetstreamManager(connection, { checkAPI: false });
   const warnings: string[] = [];
   const logger = { info() {}, error() {}, warn: (_: object, text: string) => void warnings.push(text) };
-  const seedOf = (user: BusUser) => keys.get(user)?.seed ?? '';
+  const getSeed = (user: BusUser) => keys.get(user)?.seed ?? '';
   const as = async (user: BusUser) =>
-    owned.use(await connectBus({ servers, user, name: user, nkeySeed: seedOf(user), logger }));
+    resources.use(await connectBus({ servers, user, name: user, nkeySeed: getSeed(user), logger }));
   return {
     shop,
     warnings,
@@ -43,10 +46,10 @@ export async function startSharedAccount(options: Options = {}) {
     async startService(user: BusUser) {
       const config = {
         natsUrl: servers,
-        natsNkeySeed: { reveal: () => seedOf(user) },
+        natsNkeySeed: { reveal: () => getSeed(user) },
         natsCaFile: undefined,
       };
-      return owned.use(await connectService(user, config, logger));
+      return resources.use(await connectService(user, config, logger));
     },
     provision: async (settings: StreamSettings = {}) =>
       (await as('provisioner')).provisionStreams({ ...SIZES, ...settings }),
@@ -56,6 +59,6 @@ export async function startSharedAccount(options: Options = {}) {
     },
     readStreams: async () =>
       (await Array.fromAsync(shop.streams.list())).map(({ config, state }) => ({ config, state })),
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

@@ -11,15 +11,15 @@ import { natsForTests } from '../support/servers.ts';
 import { waitFor } from '../support/wait-for.ts';
 
 const key = crypto.randomUUID();
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const { url: servers } = owned.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const { url: servers } = resources.use(await natsForTests({ configText: renderExchangeAccounts(key) }));
 const logger = { info() {}, warn() {}, error() {} };
 const noClients = { admit: async () => undefined, take: undefined, fitness: undefined };
-const exchange = owned.use(
+const exchange = resources.use(
   await connectExchange({ servers, key, replicas: 1, attemptsS: [600], logger, ...noClients }),
 );
-const server = owned.use(http.createServer((_, response) => response.end()));
+const server = resources.use(http.createServer((_, response) => response.end()));
 await once(server.listen(0, '127.0.0.1'), 'listening');
 const webhook = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 
@@ -27,7 +27,7 @@ const webhook = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 function serve(service: string, id: string, round: Round) {
   const start = Object.fromEntries(SOURCES.map((source) => [source, { seq: 0, atMs: 0 }]));
   const subscriber = { service, id, wants: { events: ['shop:*'], webhook }, start } as Subscriber;
-  const parts = {
+  const deps = {
     exchange,
     key,
     webhookOrigins: [webhook],
@@ -35,7 +35,7 @@ function serve(service: string, id: string, round: Round) {
     scan: { scanned() {}, listen: () => new DisposableStack() },
     telemetry: { serving() {}, failed: assert.ifError },
   };
-  return serveSubscriber(parts as unknown as Parameters<typeof serveSubscriber>[0], subscriber, round);
+  return serveSubscriber(deps as unknown as Parameters<typeof serveSubscriber>[0], subscriber, round);
 }
 
 test("the job of a deleted subscription leaves its successor's inbox alone", async () => {
@@ -49,9 +49,9 @@ test("the job of a deleted subscription leaves its successor's inbox alone", asy
 test("a process that has lost its lease does not overwrite the webhook's state as it stops", async (t) => {
   const inbox = exchange.inboxOf('thawed');
   await inbox.prepare('current');
-  const lost = new AbortController();
-  t.after(() => lost.abort());
-  const { signal } = lost;
+  const leaseLost = new AbortController();
+  t.after(() => leaseLost.abort());
+  const { signal } = leaseLost;
   let lateWrites = 0;
   t.mock.method(exchange, 'inboxOf', () => ({
     ...inbox,
@@ -67,7 +67,7 @@ test("a process that has lost its lease does not overwrite the webhook's state a
     await waitFor('the acknowledgment', async () => (await inbox.readFill()).events === 0);
     await waitFor('the state', () => inbox.readWebhookState());
   }
-  lost.abort();
+  leaseLost.abort();
   await Promise.allSettled([serving]);
   assert.equal(lateWrites, 0);
 });

@@ -30,7 +30,7 @@ import { type RealBus, startRealBus } from '../support/real-bus.ts';
  * must be refused. permissions.test.ts checks the server against the computed permissions, while this file checks those
  * permissions against the promise.
  */
-type Reach = {
+type Access = {
   /** The endpoints that the user may call, without `colonnade.` and the version. `*` matches the rest of the name. */
   asks: readonly string[];
   /** The events that the user may publish. */
@@ -46,7 +46,7 @@ const EVENTS = [
   ...['tls.node_rotated', 'tls.other', 'key.rotated', 'key.other', 'audit.alert', 'audit.other', 'other'],
 ];
 
-const REACH: Readonly<Record<BusUser, Reach>> = {
+const EXPECTED_ACCESS: Readonly<Record<BusUser, Access>> = {
   'pillar-api': {
     asks: [
       'kms.*.api',
@@ -131,7 +131,7 @@ const REACH: Readonly<Record<BusUser, Reach>> = {
  * Operations on streams. Only the stream of service events can be purged. No user can delete a stream, remove a message
  * or read a whole stream.
  */
-const ACTS: Readonly<Record<string, string>> = {
+const ACTION_SUBJECTS: Readonly<Record<string, string>> = {
   'say that a task lives': taskStateSubject('t1'),
   'read which tasks live': `$JS.API.DIRECT.GET.${TASK_STATES_STREAM}`,
   'read the keys': `$JS.API.DIRECT.GET.${KMS_STATE_STREAM}`,
@@ -168,7 +168,7 @@ const ACTS: Readonly<Record<string, string>> = {
   ),
 };
 
-function fits(pattern: string, name: string): boolean {
+function matchesPattern(pattern: string, name: string): boolean {
   const [head = '', tail] = pattern.split('*');
   return tail === undefined ? head === name : name.startsWith(head) && name.endsWith(tail);
 }
@@ -181,24 +181,24 @@ describe('a stolen nkey', () => {
   after(() => bus[Symbol.asyncDispose]());
 
   for (const user of BUS_USERS) {
-    const { asks, events = [], streams = [], deadLetters = false } = REACH[user];
-    const publishes = (connection: NatsConnection, subject: string) =>
-      isRefused(connection, (c) => c.publish(subject, '{}')).then((refused) => !refused);
+    const { asks, events = [], streams = [], deadLetters = false } = EXPECTED_ACCESS[user];
+    const canPublish = (connection: NatsConnection, subject: string) =>
+      isRefused(connection, (client) => client.publish(subject, '{}')).then((refused) => !refused);
 
     test(`of ${user} can call only the documented endpoints`, async () => {
       const connection = await bus.raw(user);
       for (const { subject } of ENDPOINTS) {
         const name = subject.replace(/^colonnade\.([a-z-]+)\.v1/u, '$1');
         assert.equal(
-          await publishes(connection, subject),
-          asks.some((one) => fits(one, name)),
+          await canPublish(connection, subject),
+          asks.some((pattern) => matchesPattern(pattern, name)),
           name,
         );
       }
       for (const pattern of asks)
         assert.ok(
           ENDPOINTS.some(({ subject }) =>
-            fits(pattern, subject.replace('colonnade.', '').replace('.v1', '')),
+            matchesPattern(pattern, subject.replace('colonnade.', '').replace('.v1', '')),
           ),
           pattern,
         );
@@ -206,13 +206,17 @@ describe('a stolen nkey', () => {
 
     test(`of ${user} has only the documented access to streams`, async () => {
       const connection = await bus.raw(user);
-      for (const [act, subject] of Object.entries(ACTS))
-        assert.equal(await publishes(connection, subject), streams.includes(act), act);
-      for (const act of streams) assert.ok(act in ACTS, act);
+      for (const [action, subject] of Object.entries(ACTION_SUBJECTS))
+        assert.equal(await canPublish(connection, subject), streams.includes(action), action);
+      for (const action of streams) assert.ok(action in ACTION_SUBJECTS, action);
       for (const type of EVENTS)
-        assert.equal(await publishes(connection, subjectOf('events', type)), events.includes(type), type);
+        assert.equal(await canPublish(connection, subjectOf('events', type)), events.includes(type), type);
       for (const kind of ['file', 'webhook', 'ingest'] as const)
-        assert.equal(await publishes(connection, auditDeadSubject(kind)), deadLetters, `dead letter ${kind}`);
+        assert.equal(
+          await canPublish(connection, auditDeadSubject(kind)),
+          deadLetters,
+          `dead letter ${kind}`,
+        );
     });
 
     test(`of ${user} cannot write records, subscribe or respond as another user`, async () => {
@@ -220,20 +224,26 @@ describe('a stolen nkey', () => {
       for (const other of BUS_USERS) {
         const isOwn = other === user;
         assert.equal(
-          await publishes(connection, auditSubject(other)),
+          await canPublish(connection, auditSubject(other)),
           // The operator is read-only.
           isOwn && user !== 'operator',
           `record of ${other}`,
         );
-        const heard = await isRefused(connection, (c) => void c.subscribe(`${inboxPrefix(other)}.>`, QUIET));
-        assert.equal(heard, !isOwn, `inbox of ${other}`);
+        const isInboxRefused = await isRefused(
+          connection,
+          (client) => void client.subscribe(`${inboxPrefix(other)}.>`, IGNORE_MESSAGES),
+        );
+        assert.equal(isInboxRefused, !isOwn, `inbox of ${other}`);
       }
       for (const { subject, server } of ENDPOINTS) {
-        const options = { ...QUIET, queue: server };
-        const served = await isRefused(connection, (c) => void c.subscribe(subject, options));
-        assert.equal(served, server !== user, `in place of ${server}: ${subject}`);
+        const options = { ...IGNORE_MESSAGES, queue: server };
+        const isServeRefused = await isRefused(
+          connection,
+          (client) => void client.subscribe(subject, options),
+        );
+        assert.equal(isServeRefused, server !== user, `in place of ${server}: ${subject}`);
         assert.ok(
-          await isRefused(connection, (c) => void c.subscribe(subject, QUIET)),
+          await isRefused(connection, (client) => void client.subscribe(subject, IGNORE_MESSAGES)),
           `overheard: ${subject}`,
         );
       }
@@ -241,4 +251,4 @@ describe('a stolen nkey', () => {
   }
 });
 
-const QUIET = { callback: () => {} };
+const IGNORE_MESSAGES = { callback: () => {} };

@@ -17,13 +17,13 @@ const SECOND_NS = 1_000_000_000;
 describe('a stolen provisioner nkey', () => {
   let bus: RealBus;
   let manager: JetStreamManager;
-  const heard: string[] = [];
+  const intercepted: string[] = [];
   before(async () => {
     bus = await startRealBus({ auditWebhook: true });
     const thief = await bus.raw('provisioner');
     manager = await jetstreamManager(thief, { checkAPI: false });
     const callback = (_: unknown, { data }: { data: Uint8Array }) =>
-      void heard.push(Buffer.from(data).toString());
+      void intercepted.push(Buffer.from(data).toString());
     thief.subscribe('_INBOX.provisioner.stolen', { callback });
   });
   after(() => bus[Symbol.asyncDispose]());
@@ -33,7 +33,7 @@ describe('a stolen provisioner nkey', () => {
     connection.publish(subject, text);
     await connection.flush();
   };
-  const held = async (stream: string) => (await manager.streams.info(stream)).state.messages;
+  const countMessages = async (stream: string) => (await manager.streams.info(stream)).state.messages;
 
   test('can read records through a consumer that delivers to its own inbox', async () => {
     await manager.consumers.delete(AUDIT_STREAM, 'webhook');
@@ -44,7 +44,7 @@ describe('a stolen provisioner nkey', () => {
       deliver_policy: DeliverPolicy.All,
     });
     await publish('pillar-api', auditSubject('pillar-api'), '{"a":"record"}');
-    await waitFor('the record', () => heard.includes('{"a":"record"}'));
+    await waitFor('the record', () => intercepted.includes('{"a":"record"}'));
   });
 
   test('can make a stream capture requests, and so read values before they are encrypted', async () => {
@@ -55,19 +55,19 @@ describe('a stolen provisioner nkey', () => {
       no_ack: true,
     });
     await publish('pillar-api', kmsSeal.subject, SEAL_REQUEST);
-    await waitFor('the value', () => heard.includes(SEAL_REQUEST));
+    await waitFor('the value', () => intercepted.includes(SEAL_REQUEST));
   });
 
   test('can make a stream discard its messages', async () => {
     for (let i = 0; i < 3; i += 1) await publish('pillar-api', 'colonnade.events.v1.pillar.created', '{}');
-    await waitFor('the events', async () => (await held(EVENTS_STREAM)) === 3);
+    await waitFor('the events', async () => (await countMessages(EVENTS_STREAM)) === 3);
     const { config } = await manager.streams.info(EVENTS_STREAM);
     await manager.streams.update(EVENTS_STREAM, {
       ...config,
       max_age: SECOND_NS,
       duplicate_window: SECOND_NS,
     });
-    await waitFor('them to be gone', async () => (await held(EVENTS_STREAM)) === 0);
+    await waitFor('them to be gone', async () => (await countMessages(EVENTS_STREAM)) === 0);
   });
 
   test('cannot call a service, publish, or purge or delete a stream', async () => {

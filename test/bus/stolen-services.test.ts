@@ -21,7 +21,7 @@ const context = { tgt_type, tgt_id, pillarenv, name: 'x' };
 /**
  * Each row has the nkey's user, the endpoint that the thief serves, the caller, the request, and what the thief learns.
  */
-const ANSWERED: readonly (readonly [BusUser, { subject: string }, BusUser, object, string])[] = [
+const IMPERSONATION_CASES: readonly (readonly [BusUser, { subject: string }, BusUser, object, string])[] = [
   ['crypto-kms', kmsSeal, 'pillar-api', { items: [{ context, value: 'correct horse' }] }, 'correct horse'],
   [
     'crypto-kms',
@@ -68,39 +68,39 @@ describe('a stolen nkey of a service', () => {
   });
   after(() => bus[Symbol.asyncDispose]());
 
-  for (const [user, { subject }, caller, request, told] of ANSWERED) {
+  for (const [user, { subject }, caller, request, leakedText] of IMPERSONATION_CASES) {
     test(`of ${user} can serve ${subject} in its place and read the request from ${caller}`, async () => {
-      const heard: string[] = [];
+      const intercepted: string[] = [];
       const thief = await bus.raw(user);
-      const answer = JSON.stringify({ a: 'lie' });
-      const serving = thief.subscribe(subject, {
+      const forgedReply = JSON.stringify({ a: 'lie' });
+      const subscription = thief.subscribe(subject, {
         queue: user,
         callback: (_, message) => {
-          heard.push(Buffer.from(message.data).toString());
-          message.respond(answer);
+          intercepted.push(Buffer.from(message.data).toString());
+          message.respond(forgedReply);
         },
       });
       await thief.flush();
-      const honest = await bus.raw(caller);
-      const said = await honest.request(subject, JSON.stringify(request), { timeout: 30_000 });
-      assert.equal(Buffer.from(said.data).toString(), answer);
-      assert.ok(heard.join().includes(told));
+      const callerConnection = await bus.raw(caller);
+      const reply = await callerConnection.request(subject, JSON.stringify(request), { timeout: 30_000 });
+      assert.equal(Buffer.from(reply.data).toString(), forgedReply);
+      assert.ok(intercepted.join().includes(leakedText));
       // Leave the queue group so that this subscription cannot answer the next test's request.
-      serving.unsubscribe();
+      subscription.unsubscribe();
       await thief.flush();
     });
   }
 
   test('of crypto-kms can also read the values that our own client sends for encryption', async () => {
-    const heard: string[] = [];
+    const intercepted: string[] = [];
     const thief = await bus.raw('crypto-kms');
     const callback = (_: unknown, { data }: { data: Uint8Array }) =>
-      void heard.push(Buffer.from(data).toString());
+      void intercepted.push(Buffer.from(data).toString());
     thief.subscribe(kmsSeal.subject, { queue: 'crypto-kms', callback });
     await thief.flush();
     const api = await bus.as('pillar-api');
     const message = { items: [{ context, value: 'battery staple' }] };
     await assert.rejects(api.request(kmsSeal, message, startCall(300)), { code: 'unavailable' });
-    await waitFor('the value', () => heard.join().includes('battery staple'));
+    await waitFor('the value', () => intercepted.join().includes('battery staple'));
   });
 });

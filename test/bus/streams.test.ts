@@ -27,7 +27,7 @@ describe('the streams', () => {
   });
   after(() => bus[Symbol.asyncDispose]());
 
-  const manager = async () => jetstreamManager(await bus.witness());
+  const getManager = async () => jetstreamManager(await bus.witness());
   const publish = async (id: string) => {
     const api = await bus.as('pillar-api');
     await api.publishDurable(
@@ -37,8 +37,8 @@ describe('the streams', () => {
   };
   const provision = async (auditWebhook: boolean) =>
     (await bus.as('provisioner')).provisionStreams({ ...SIZES, auditWebhook });
-  /** Returns a provisioner connection on which requests that match `what` fail with `message`. */
-  const failingAt = async (what: RegExp, message: string) => {
+  /** Returns a provisioner connection on which requests that match `pattern` fail with `message`. */
+  const createFailingConnection = async (pattern: RegExp, message: string) => {
     const asked: string[] = [];
     const connection = new Proxy(await bus.raw('provisioner'), {
       get(target, property) {
@@ -47,61 +47,61 @@ describe('the streams', () => {
         if (property !== 'request') return member.bind(target);
         return (subject: string, ...rest: unknown[]) => {
           asked.push(subject);
-          if (what.test(subject)) throw new Error(message);
+          if (pattern.test(subject)) throw new Error(message);
           return member.call(target, subject, ...rest);
         };
       },
     });
     return { connection, asked };
   };
-  const consumers = async () => {
+  const listConsumers = async () => {
     const names: string[] = [];
-    for await (const { name } of (await manager()).consumers.list(AUDIT_STREAM)) names.push(name);
+    for await (const { name } of (await getManager()).consumers.list(AUDIT_STREAM)) names.push(name);
     return names.sort();
   };
 
   test('AUDIT keeps what its consumers have not acknowledged; nobody can purge it or delete from it', async () => {
-    const { config } = await (await manager()).streams.info(AUDIT_STREAM);
+    const { config } = await (await getManager()).streams.info(AUDIT_STREAM);
     assert.equal(config.retention, RetentionPolicy.Interest);
     assert.deepEqual([config.deny_purge, config.deny_delete, config.discard], [true, true, 'new']);
     assert.equal(config.max_age, 0);
     await publish('kept');
-    await assert.rejects((await manager()).streams.purge(AUDIT_STREAM));
-    const { state } = await (await manager()).streams.info(AUDIT_STREAM);
+    await assert.rejects((await getManager()).streams.purge(AUDIT_STREAM));
+    const { state } = await (await getManager()).streams.info(AUDIT_STREAM);
     assert.equal(state.messages, 1);
   });
 
   test('new dead events evict old ones for each service separately, but service events are never evicted', async () => {
-    const raw = await manager();
-    const { config: dead } = await raw.streams.info(EVENTS_DEAD_STREAM);
+    const manager = await getManager();
+    const { config: dead } = await manager.streams.info(EVENTS_DEAD_STREAM);
     assert.deepEqual([dead.discard, dead.max_msgs_per_subject, dead.deny_delete], ['old', 50, true]);
-    const { config: events } = await raw.streams.info(SERVICE_EVENTS_STREAM);
+    const { config: events } = await manager.streams.info(SERVICE_EVENTS_STREAM);
     assert.deepEqual([events.discard, events.max_bytes], ['new', SIZES.maxEventsBytes / 4]);
     assert.ok(events.duplicate_window >= 3_600_000_000_000);
   });
 
   test('new anchors evict old ones, so a full stream of forged anchors pushes out the real ones', async () => {
-    const raw = await manager();
-    const { config } = await raw.streams.info(AUDIT_ANCHOR_STREAM);
+    const manager = await getManager();
+    const { config } = await manager.streams.info(AUDIT_ANCHOR_STREAM);
     assert.deepEqual([config.discard, config.deny_purge, config.deny_delete], ['old', true, true]);
     const thief = await bus.raw('audit-sink');
-    const anchor = (text: string) => thief.publish(auditAnchorSubject('file'), text);
-    anchor('the true one');
+    const publishAnchor = (text: string) => thief.publish(auditAnchorSubject('file'), text);
+    publishAnchor('the true one');
     await thief.flush();
-    const firstSeq = async () => (await raw.streams.info(AUDIT_ANCHOR_STREAM)).state.first_seq;
+    const readFirstSeq = async () => (await manager.streams.info(AUDIT_ANCHOR_STREAM)).state.first_seq;
     const before = await waitFor('it to be stored', async () => {
-      const { state } = await raw.streams.info(AUDIT_ANCHOR_STREAM);
+      const { state } = await manager.streams.info(AUDIT_ANCHOR_STREAM);
       return state.messages > 0 ? state.last_seq : undefined;
     });
-    for (let bytes = 0; bytes < config.max_bytes; bytes += 4096) anchor('x'.repeat(4096));
+    for (let bytes = 0; bytes < config.max_bytes; bytes += 4096) publishAnchor('x'.repeat(4096));
     await thief.flush();
-    await waitFor('it to be gone', async () => (await firstSeq()) > before);
+    await waitFor('it to be gone', async () => (await readFirstSeq()) > before);
   });
 
   test('messages stored before a stream became self-trimming are kept for its consumers', async () => {
-    const raw = await manager();
-    await raw.streams.delete(AUDIT_STREAM);
-    await raw.streams.add({
+    const manager = await getManager();
+    await manager.streams.delete(AUDIT_STREAM);
+    await manager.streams.add({
       name: AUDIT_STREAM,
       subjects: [AUDIT_SUBJECTS],
       retention: RetentionPolicy.Limits,
@@ -130,46 +130,46 @@ describe('the streams', () => {
     stop.abort();
     await reading;
     assert.deepEqual(seen, ['old-1', 'old-2', 'old-3']);
-    assert.equal((await raw.streams.info(AUDIT_STREAM)).config.max_age, 0);
+    assert.equal((await manager.streams.info(AUDIT_STREAM)).config.max_age, 0);
   });
 
   test('the webhook consumer exists only when a webhook is configured, so no message waits for it otherwise', async () => {
-    assert.deepEqual(await consumers(), ['file']);
+    assert.deepEqual(await listConsumers(), ['file']);
     await provision(true);
-    assert.deepEqual(await consumers(), ['file', 'webhook']);
+    assert.deepEqual(await listConsumers(), ['file', 'webhook']);
     await provision(true);
     await provision(false);
-    assert.deepEqual(await consumers(), ['file']);
+    assert.deepEqual(await listConsumers(), ['file']);
   });
 
   test('the reader of the second log is removed only when it is explicitly turned off', async () => {
     const provisioner = await bus.as('provisioner');
     await provisioner.provisionStreams({ auditCopy: true });
     await provisioner.provisionStreams({});
-    assert.deepEqual((await consumers()).sort(), ['copy', 'file']);
+    assert.deepEqual((await listConsumers()).sort(), ['copy', 'file']);
     await provisioner.provisionStreams({ auditCopy: false });
-    assert.deepEqual(await consumers(), ['file']);
+    assert.deepEqual(await listConsumers(), ['file']);
   });
 
   test('publishing waits for a stream that is not available yet', async () => {
     const sink = await bus.as('audit-sink');
-    await (await manager()).streams.delete(AUDIT_ANCHOR_STREAM);
+    await (await getManager()).streams.delete(AUDIT_ANCHOR_STREAM);
     const message = { subject: auditAnchorSubject('file'), msgId: 'early', payload: Buffer.from('{}') };
     const [{ seq }] = await Promise.all([sink.publishDurable(message, startCall(30_000)), provision(false)]);
     assert.equal(seq, 1);
   });
 
   test('a server timeout is not mistaken for a missing stream or consumer', async () => {
-    for (const what of [/STREAM\.INFO\.EVENTS/u, /CONSUMER\.INFO/u]) {
-      const { connection, asked } = await failingAt(what, 'no answer within the time');
+    for (const pattern of [/STREAM\.INFO\.EVENTS/u, /CONSUMER\.INFO/u]) {
+      const { connection, asked } = await createFailingConnection(pattern, 'no answer within the time');
       await assert.rejects(planStreams(connection, SIZES, console), /no answer/u);
-      assert.match(asked.at(-1) ?? '', what);
+      assert.match(asked.at(-1) ?? '', pattern);
     }
   });
 
   test('insufficient storage is a configuration error, but a temporary lack of resources is not', async () => {
-    const grow = async (answer: string) => {
-      const { connection } = await failingAt(/STREAM\.UPDATE/u, answer);
+    const grow = async (errorMessage: string) => {
+      const { connection } = await createFailingConnection(/STREAM\.UPDATE/u, errorMessage);
       const plan = await planStreams(
         connection,
         { ...SIZES, maxEventsBytes: 2 * SIZES.maxEventsBytes },
@@ -185,10 +185,11 @@ describe('the streams', () => {
   });
 
   test('provisioning again changes nothing but sizes', async () => {
-    const raw = await manager();
-    const configs = async () => Promise.all(STREAMS.map(async (s) => (await raw.streams.info(s)).config));
-    const before = await configs();
+    const manager = await getManager();
+    const readConfigs = async () =>
+      Promise.all(STREAMS.map(async (stream) => (await manager.streams.info(stream)).config));
+    const before = await readConfigs();
     await provision(false);
-    assert.deepEqual(await configs(), before);
+    assert.deepEqual(await readConfigs(), before);
   });
 });

@@ -22,10 +22,10 @@ async function startWithout(permissions: RegExp) {
   const nkeys = Object.fromEntries(BUS_USERS.map((user) => [user, createUserNkey()])) as Parameters<
     typeof publicKeysOf
   >[0];
-  const place = { host: '127.0.0.1', port: -1, syncAlways: false, maxFileBytes: 80 * MIB };
-  const present = renderNatsConfig({ ...place, publicKeys: publicKeysOf(nkeys) });
-  const configText = present.replaceAll(permissions, '');
-  assert.notEqual(configText, present);
+  const serverOptions = { host: '127.0.0.1', port: -1, syncAlways: false, maxFileBytes: 80 * MIB };
+  const fullConfig = renderNatsConfig({ ...serverOptions, publicKeys: publicKeysOf(nkeys) });
+  const configText = fullConfig.replaceAll(permissions, '');
+  assert.notEqual(configText, fullConfig);
   const nats = await natsForTests({ configText });
   const login = (user: BusUser) => ({ servers: nats.url, nkeySeed: nkeys[user].seed, name: 'test', logger });
   return { login, [Symbol.asyncDispose]: () => nats[Symbol.asyncDispose]() };
@@ -40,7 +40,8 @@ test("health and status work while NATS still has the previous release's permiss
   await using inspector = await connectInspector(login('operator'));
   const [survey, readers] = await Promise.all([api.survey(), inspector.consumers()]);
   assert.deepEqual(survey.vitals, []);
-  for (const found of [survey.consumers, readers]) assert.ok(found.some(({ name }) => name === 'file'));
+  for (const consumers of [survey.consumers, readers])
+    assert.ok(consumers.some(({ name }) => name === 'file'));
 });
 
 test('a survey still lists the processes when a stream cannot be read, and a standby under its configured host name', async () => {
@@ -68,9 +69,9 @@ test('a process that stands down leaves its queue group but is still listed, and
   kms.peers.send(ALL_PEERS, { id, host: 'a', role: '', asked_at_ms: 0 });
   let [standsDown, change] = [false, new AbortController()];
   const toggle = async () => {
-    const ended = change;
+    const previousChange = change;
     [standsDown, change] = [!standsDown, new AbortController()];
-    ended.abort();
+    previousChange.abort();
     await waitFor('the server to know', () => kms.ping().then(() => true));
   };
   const fitness = { standsDown: () => standsDown, nextChange: () => change.signal };
@@ -79,12 +80,12 @@ test('a process that stands down leaves its queue group but is still listed, and
     { name: 'crypto-kms', version: '0.4.0', description: 'KMS', fitness },
     [route(kmsMac, async () => ({ mac_hex: hex }))],
   );
-  const ask = () => api.request(kmsMac, { sha256_hex: hex }, startCall(30_000));
+  const requestMac = () => api.request(kmsMac, { sha256_hex: hex }, startCall(30_000));
 
-  assert.deepEqual(await ask(), { mac_hex: hex });
+  assert.deepEqual(await requestMac(), { mac_hex: hex });
   await toggle();
-  await assert.rejects(ask(), (error: Error) => isNoResponders(error.cause));
+  await assert.rejects(requestMac(), (error: Error) => isNoResponders(error.cause));
   await waitFor('its ping', async () => (await api.listServices()).some(({ name }) => name === 'crypto-kms'));
   await toggle();
-  assert.deepEqual(await ask(), { mac_hex: hex });
+  assert.deepEqual(await requestMac(), { mac_hex: hex });
 });

@@ -8,7 +8,7 @@ import { compare } from './compare.ts';
 import { type Recording, record, recordRelease } from './record.ts';
 import { SHORT } from './scenario/short.ts';
 
-const BREAKS: Readonly<Record<string, readonly RegExp[]>> = {
+const BREAKING_CHANGES: Readonly<Record<string, readonly RegExp[]>> = {
   'a hook that checks the names of pillars rejects minions': [
     /pillar\.json: gained "colonnade:collections"/u,
     /checks the names of pillars > exit: changed from 0 to 5/u,
@@ -40,10 +40,10 @@ describe('compared with release 0.4', { skip: await skipWithout('nats', 'redis')
 
   test('release 0.5 has its known breaks', async (t) => {
     const differences = compare(baseline, await recordRelease(RELEASES['0.5'], SHORT));
-    for (const [name, patterns] of Object.entries(BREAKS))
+    for (const [name, patterns] of Object.entries(BREAKING_CHANGES))
       await t.test(name, () => {
         assert.deepEqual(
-          patterns.filter((pattern) => !differences.some((one) => pattern.test(one))),
+          patterns.filter((pattern) => !differences.some((difference) => pattern.test(difference))),
           [],
         );
       });
@@ -52,7 +52,7 @@ describe('compared with release 0.4', { skip: await skipWithout('nats', 'redis')
   test('this version has none of them with COMPATIBILITY=0.4', async () => {
     const differences = compare(baseline, await record(cliProgram(), SHORT, { COMPATIBILITY: '0.4' }));
     assert.deepEqual(
-      differences.filter((one) => !NOT_RESTORED.some((pattern) => pattern.test(one))),
+      differences.filter((difference) => !NOT_RESTORED.some((pattern) => pattern.test(difference))),
       [],
     );
   });

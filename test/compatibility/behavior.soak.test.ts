@@ -12,8 +12,8 @@ test('each command group of the last release has a step, or a reason in LEFT_OUT
     'utf8',
   );
   const groups = new Set(reference.match(/(?<=^\| `colonnade )[a-z-]+/gmu));
-  const used = new Set(BROAD.map(({ name }) => name.split(' ')[0]));
-  assert.deepEqual([...groups.difference(used)].sort(), Object.keys(LEFT_OUT).sort());
+  const usedGroups = new Set(BROAD.map(({ name }) => name.split(' ')[0]));
+  assert.deepEqual([...groups.difference(usedGroups)].sort(), Object.keys(LEFT_OUT).sort());
 });
 
 testAgainstLastRelease(BROAD);

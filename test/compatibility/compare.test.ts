@@ -4,14 +4,14 @@ import { compare } from './compare.ts';
 import { judge } from './judge.ts';
 import type { Fields } from './scenario/step.ts';
 
-const differences = (before: Fields, after: Fields) => compare({ step: before }, { step: after });
-const ofOutput = (before: string, after: string) => differences({ stdout: before }, { stdout: after });
+const diffFields = (before: Fields, after: Fields) => compare({ step: before }, { step: after });
+const diffOutput = (before: string, after: string) => diffFields({ stdout: before }, { stdout: after });
 
 test('new fields, items, lines and last columns are fine, and so are other IDs and times', () => {
-  assert.deepEqual(ofOutput('{"items":[{"a":1}]}', '{"items":[{"a":2},{"a":1,"b":2}],"more":1}'), []);
-  assert.deepEqual(ofOutput('a  b\n', 'longer  c  d\na       b  e\n'), []);
+  assert.deepEqual(diffOutput('{"items":[{"a":1}]}', '{"items":[{"a":2},{"a":1,"b":2}],"more":1}'), []);
+  assert.deepEqual(diffOutput('a  b\n', 'longer  c  d\na       b  e\n'), []);
   assert.deepEqual(
-    ofOutput('89b8207d6f38 2026-01-01T00:00:00Z', '12b8207d6f3a 2027-02-03T04:05:06.789Z'),
+    diffOutput('89b8207d6f38 2026-01-01T00:00:00Z', '12b8207d6f3a 2027-02-03T04:05:06.789Z'),
     [],
   );
 });
@@ -29,10 +29,10 @@ for (const [before, after, expected] of [
   ['{"value":[1,2]}', '{"value":[2,1]}', ' > value: changed from [1,2] to [2,1]'],
 ] as const)
   test(`${before} must not become ${after}`, () =>
-    assert.deepEqual(ofOutput(before, after), [`step > stdout${expected}`]));
+    assert.deepEqual(diffOutput(before, after), [`step > stdout${expected}`]));
 
 test('a series must stay, unless it came from a timeout', () => {
-  const count = (before: string, after = '') => differences({ metrics: before }, { metrics: after }).length;
+  const count = (before: string, after = '') => diffFields({ metrics: before }, { metrics: after }).length;
   assert.equal(count('colonnade_a_total{code="ok"} 1'), 1);
   assert.equal(count('colonnade_a_total{code="unavailable"} 0'), 1);
   assert.equal(count('colonnade_a_total{code="unavailable"} 1'), 0);
@@ -43,24 +43,27 @@ test('a series must stay, unless it came from a timeout', () => {
 });
 
 test('an exception covers only its own step, and needs both a difference and a reason', () => {
-  const found = differences({ exit: 0 }, { exit: 1 });
+  const differences = diffFields({ exit: 0 }, { exit: 1 });
   const exception = { step: 'step', differences: [/0 to 1/u], wasWrongBecause: 'It hid a failure.' };
-  assert.deepEqual(judge(found, [exception]), []);
-  assert.match(judge(found, [{ ...exception, step: 'other' }]).join(), /^step > exit.*matches nothing/u);
+  assert.deepEqual(judge(differences, [exception]), []);
+  assert.match(
+    judge(differences, [{ ...exception, step: 'other' }]).join(),
+    /^step > exit.*matches nothing/u,
+  );
   assert.match(judge([], [exception]).join(), /matches nothing/u);
-  assert.match(judge(found, [{ ...exception, wasWrongBecause: '' }]).join(), /must say why/u);
+  assert.match(judge(differences, [{ ...exception, wasWrongBecause: '' }]).join(), /must say why/u);
 });
 
 test('rows keep their order, unless random IDs may decide it', () => {
-  assert.deepEqual(ofOutput('a\nb', 'a\nnew\nb'), []);
-  assert.deepEqual(ofOutput('a\nb', 'b  new\na  new'), ['step > stdout: moved "b"']);
-  assert.deepEqual(ofOutput('{"items":[1,2]}', '{"items":[2,1]}'), ['step > stdout > items: moved 2']);
+  assert.deepEqual(diffOutput('a\nb', 'a\nnew\nb'), []);
+  assert.deepEqual(diffOutput('a\nb', 'b  new\na  new'), ['step > stdout: moved "b"']);
+  assert.deepEqual(diffOutput('{"items":[1,2]}', '{"items":[2,1]}'), ['step > stdout > items: moved 2']);
   const items = ['a', 'b'].map((name) => ({ name, id: '89b8207d6f38' }));
-  assert.deepEqual(ofOutput(JSON.stringify({ items }), JSON.stringify({ items: items.toReversed() })), []);
+  assert.deepEqual(diffOutput(JSON.stringify({ items }), JSON.stringify({ items: items.toReversed() })), []);
 });
 
 test('a served pillar keeps the order of its keys', () => {
-  assert.deepEqual(differences({ pillar: '{"a":{"b":1,"c":2}}' }, { pillar: '{"a":{"c":2,"b":1}}' }), [
+  assert.deepEqual(diffFields({ pillar: '{"a":{"b":1,"c":2}}' }, { pillar: '{"a":{"c":2,"b":1}}' }), [
     'step > pillar > a: moved "c"',
   ]);
 });

@@ -3,9 +3,10 @@ import type { Recording } from './record.ts';
 import type { Fields, Json } from './scenario/step.ts';
 
 /** The fields that hold a pillar or a part of one, in which nothing may be added, and lists keep their order. */
-const PILLAR = /^(?:pillar|value|outline|before|after)$|pillar\.json$|\.sls$/u;
+const PILLAR_FIELD = /^(?:pillar|value|outline|before|after)$|pillar\.json$|\.sls$/u;
 /** The steps whose rows may be ordered by timing or by random IDs. */
-const UNORDERED = /^(?:health|status|audit|events list|token list|changes|plan|proposal get|GET \/keys)\b/u;
+const UNORDERED_STEP =
+  /^(?:health|status|audit|events list|token list|changes|plan|proposal get|GET \/keys)\b/u;
 
 /**
  * Lists what disappeared or changed between two recordings, each as `STEP > PATH: WHAT`. Additions count
@@ -17,18 +18,18 @@ export function compare(before: Recording, after: Recording): string[] {
 
 type Path = readonly string[];
 
-const isInPillar = (path: Path) => path.slice(1).some((key) => PILLAR.test(key));
-const describe = (path: Path, what: string, ...values: Json[]) =>
-  `${path.join(' > ')}: ${what} ${values.map((value) => JSON.stringify(value)).join(' to ')}`;
+const isInPillar = (path: Path) => path.slice(1).some((key) => PILLAR_FIELD.test(key));
+const describeDifference = (path: Path, verb: string, ...values: Json[]) =>
+  `${path.join(' > ')}: ${verb} ${values.map((value) => JSON.stringify(value)).join(' to ')}`;
 
 function compareValues(before: Json, after: Json | undefined, path: Path): string[] {
-  if (after === undefined) return [describe(path, 'lost', before)];
+  if (after === undefined) return [describeDifference(path, 'lost', before)];
   if (isFields(before) && isFields(after)) return compareFields(before, after, path);
   if (Array.isArray(before) && Array.isArray(after) && !isInPillar(path))
-    return [...compareLists(before, after, path), ...findMoved(orderedRows(before, path), after, path)];
+    return [...compareLists(before, after, path), ...findMoved(getOrderedRows(before, path), after, path)];
   return JSON.stringify(before) === JSON.stringify(after)
     ? []
-    : [describe(path, 'changed from', before, after)];
+    : [describeDifference(path, 'changed from', before, after)];
 }
 
 function compareFields(before: Fields, after: Fields, path: Path): string[] {
@@ -37,7 +38,7 @@ function compareFields(before: Fields, after: Fields, path: Path): string[] {
   return [
     ...findMoved(ordered, Object.keys(after), path),
     ...Object.entries(before).flatMap(([key, value]) => compareValues(value, after[key], [...path, key])),
-    ...added.map((key) => describe(path, 'gained', key)),
+    ...added.map((key) => describeDifference(path, 'gained', key)),
   ];
 }
 
@@ -46,27 +47,31 @@ function compareLists(before: readonly Json[], after: readonly Json[], path: Pat
   const unpaired = [...after];
   const take = (index: number) => index >= 0 && unpaired.splice(index, 1).length > 0;
   const changed = before
-    .filter((item) => !take(unpaired.findIndex((one) => JSON.stringify(one) === JSON.stringify(item))))
-    .filter((item) => !take(unpaired.findIndex((one) => isKept(item, one, path))));
+    .filter(
+      (item) => !take(unpaired.findIndex((candidate) => JSON.stringify(candidate) === JSON.stringify(item))),
+    )
+    .filter((item) => !take(unpaired.findIndex((candidate) => isPreserved(item, candidate, path))));
   if (path.at(-1) === 'problems')
     return [
-      ...changed.map((one) => describe(path, 'lost', one)),
-      ...unpaired.map((one) => describe(path, 'gained', one)),
+      ...changed.map((problem) => describeDifference(path, 'lost', problem)),
+      ...unpaired.map((problem) => describeDifference(path, 'gained', problem)),
     ];
   return changed.flatMap((item) => {
-    if (!isFields(item) || unpaired.length === 0) return describe(path, 'lost', item);
-    const candidates = unpaired.map((one) => compareValues(item, one, path));
-    const closest = candidates.reduce((best, one) => (one.length < best.length ? one : best));
+    if (!isFields(item) || unpaired.length === 0) return describeDifference(path, 'lost', item);
+    const candidates = unpaired.map((candidate) => compareValues(item, candidate, path));
+    const closest = candidates.reduce((best, candidate) =>
+      candidate.length < best.length ? candidate : best,
+    );
     take(candidates.indexOf(closest));
     return closest;
   });
 }
 
 /** The rows whose order a script can rely on: piped lines, and listed items that have no random ID. */
-function orderedRows(rows: readonly Json[], [step = '', ...place]: Path): readonly Json[] {
-  if (UNORDERED.test(step)) return [];
-  if (place.join() === 'stdout') return rows;
-  if (!/^(?:stdout|body),(?:items|scopes)$/u.test(place.join())) return [];
+function getOrderedRows(rows: readonly Json[], [step = '', ...fieldPath]: Path): readonly Json[] {
+  if (UNORDERED_STEP.test(step)) return [];
+  if (fieldPath.join() === 'stdout') return rows;
+  if (!/^(?:stdout|body),(?:items|scopes)$/u.test(fieldPath.join())) return [];
   return rows.filter((row) => !/<(?:uu)?id>/u.test(JSON.stringify(row)));
 }
 
@@ -74,16 +79,16 @@ function orderedRows(rows: readonly Json[], [step = '', ...place]: Path): readon
 function findMoved(before: readonly Json[], after: readonly Json[], path: Path): string[] {
   let last = 0;
   for (const item of before) {
-    const matches = after.map((one) => one === item || isKept(item, one, path));
+    const matches = after.map((candidate) => candidate === item || isPreserved(item, candidate, path));
     if (!matches.includes(true)) continue;
     last = matches.indexOf(true, last);
-    if (last < 0) return [describe(path, 'moved', item)];
+    if (last < 0) return [describeDifference(path, 'moved', item)];
   }
   return [];
 }
 
 /** A line may gain columns at its end, where they don't move the others. */
-function isKept(before: Json, after: Json, path: Path): boolean {
+function isPreserved(before: Json, after: Json, path: Path): boolean {
   if (typeof before === 'string' && typeof after === 'string') return after.startsWith(`${before}  `);
   return compareValues(before, after, path).length === 0;
 }

@@ -1,13 +1,13 @@
 // The last release's own tests that fail on this version. Start this list over when `LAST_RELEASE` changes.
 
-type Difference = {
+type KnownDifference = {
   /** Why the new behavior is right, and why it breaks nothing that worked correctly. */
   reason: string;
   /** The released tests that fail because of it, each with a part of its name and the error that it must fail with. */
   tests: readonly { file: string; name: string; error: RegExp }[];
 };
 
-export const DIFFERENCES: readonly Difference[] = [
+export const DIFFERENCES: readonly KnownDifference[] = [
   {
     reason: "The test expects the release's own version number.",
     tests: [

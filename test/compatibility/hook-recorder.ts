@@ -5,27 +5,28 @@ import type { Installation } from './installation.ts';
 
 export type HookRun = { event: string; variables: Record<string, string>; files: Record<string, string> };
 
-const scriptFor = (event: string, runs: string) => `#!/bin/bash
+const renderHookScript = (event: string, runsDir: string) => `#!/bin/bash
 # HOOK_WARN_TIMEOUT = 200 seconds
 # HOOK_KILL_TIMEOUT = 300 seconds
-run=$(mktemp -d '${runs}/../${event}.XXXXXX')
+run=$(mktemp -d '${runsDir}/../${event}.XXXXXX')
 for name in $(compgen -e); do
   printf '%s=%s\\0' "$name" "\${!name}"
   if [[ $name =~ _(PATH|FILE|DIRECTORY) && -e \${!name} ]]; then cp -RL "\${!name}" "$run/$name"; fi
 done > "$run/variables"
-mv "$run" '${runs}'
+mv "$run" '${runsDir}'
 `;
 
 /** @returns a function that returns the runs since its last call */
 export async function recordHooks({ dir, hooksDir }: Installation): Promise<() => Promise<HookRun[]>> {
-  const runs = path.join(dir, 'hook-runs');
-  await mkdir(runs);
+  const runsDir = path.join(dir, 'hook-runs');
+  await mkdir(runsDir);
   for (const entry of await readdir(hooksDir, { withFileTypes: true }))
     if (entry.isDirectory())
-      await writeFile(path.join(hooksDir, entry.name, '00-record'), scriptFor(entry.name, runs), {
+      await writeFile(path.join(hooksDir, entry.name, '00-record'), renderHookScript(entry.name, runsDir), {
         mode: 0o755,
       });
-  return async () => await Promise.all((await readdir(runs)).map((name) => takeRun(path.join(runs, name))));
+  return async () =>
+    await Promise.all((await readdir(runsDir)).map((name) => takeRun(path.join(runsDir, name))));
 }
 
 async function takeRun(folder: string): Promise<HookRun> {
@@ -34,7 +35,7 @@ async function takeRun(folder: string): Promise<HookRun> {
   const pairs = variables
     .split('\0')
     .slice(0, -1)
-    .map((one) => one.split(/=(.*)/su, 2));
+    .map((assignment) => assignment.split(/=(.*)/su, 2));
   return { event: path.parse(folder).name, variables: Object.fromEntries(pairs), files };
 }
 

@@ -13,16 +13,16 @@ import { waitFor } from '../support/wait-for.ts';
 export const PATIENT = { limitMs: 120_000, everyMs: 250 };
 /** One hook runs at a time, so that minions are always listed in the same order. */
 const SETTINGS = { HOOKS_CONCURRENCY: '1', GENERATION_DEBOUNCE_MS: '100', REQUEST_BUDGET_MS: '30000' };
-const SILENT = { info() {}, warn() {}, error() {} };
+const SILENT_LOGGER = { info() {}, warn() {}, error() {} };
 
-type Ended = { exit: number; stdout: string; stderr: string };
+type ShellResult = { exit: number; stdout: string; stderr: string };
 
 export type Installation = {
   dir: string;
   hooksDir: string;
   redisPort: number;
   /** Runs bash lines in `dir`, with their output piped. */
-  run(lines: string): Promise<Ended>;
+  run(lines: string): Promise<ShellResult>;
   /** Sends a GET request as the admin, to pillar-api by default. */
   get(route: string, service?: string): Promise<Response>;
   /** Waits until every event has been published and handled, and no generation is due. */
@@ -33,12 +33,12 @@ export type Installation = {
 export async function startInstallation(
   program: string,
   settings: NodeJS.ProcessEnv,
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
 ): Promise<Installation> {
-  const dir = owner.use(await tempDir('compare')).path;
-  const data = path.join(dir, '.colonnade/data');
-  const hooksDir = path.join(data, 'hooks.d');
-  const { told, redisPort } = owner.use(
+  const dir = resources.use(await tempDir('compare')).path;
+  const dataDir = path.join(dir, '.colonnade/data');
+  const hooksDir = path.join(dataDir, 'hooks.d');
+  const { told, redisPort } = resources.use(
     await startAsUser(program, dir, ['--empty', '--exchange', String(await freePort())], {
       ...SETTINGS,
       // These defaults have been raised since 0.5.0, so give every version the same values.
@@ -47,24 +47,24 @@ export async function startInstallation(
       ...settings,
     }),
   );
-  const urlOf = (name: string) =>
+  const findServiceUrl = (name: string) =>
     new RegExp(`\\] ${name} on (\\S+)`, 'u').exec(told)?.[1] ?? assert.fail(told);
   const readSecret = async (name: string) =>
-    (await readFile(path.join(data, 'secrets', name), 'utf8')).trim();
+    (await readFile(path.join(dataDir, 'secrets', name), 'utf8')).trim();
   const headers = { authorization: `Bearer ${await readSecret('admin-token')}`, connection: 'close' };
-  const get = (route: string, service = 'pillar-api') => fetch(urlOf(service) + route, { headers });
-  const inspector = owner.use(
+  const get = (route: string, service = 'pillar-api') => fetch(findServiceUrl(service) + route, { headers });
+  const inspector = resources.use(
     await connectInspector({
-      servers: urlOf('nats-server'),
+      servers: findServiceUrl('nats-server'),
       nkeySeed: await readSecret('nats-operator.nk'),
       name: 'comparison',
-      logger: SILENT,
+      logger: SILENT_LOGGER,
       limitMs: PATIENT.limitMs,
     }),
   );
   // The stages are checked in the order in which work passes through them, so that none slips by.
   const isIdle = async () => {
-    using store = new DatabaseSync(path.join(data, 'estate/estate.sqlite'), { readOnly: true });
+    using store = new DatabaseSync(path.join(dataDir, 'estate/estate.sqlite'), { readOnly: true });
     assert.equal(store.prepare('SELECT tick FROM outbox').get(), undefined);
     for (const { name, pending, unacknowledged } of await inspector.consumers())
       assert.equal(pending + unacknowledged, 0, `${name} is busy`);
@@ -91,7 +91,7 @@ export async function startInstallation(
   };
 }
 
-function runShell(lines: string, cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
+function runShell(lines: string, cwd: string, env: NodeJS.ProcessEnv): Promise<ShellResult> {
   const prelude = '. .colonnade/data/cli.env; exec </dev/null';
   const args = ['--norc', '-eo', 'pipefail', '-c', `${prelude}\n${lines}`];
   return new Promise((resolve) => {

@@ -10,16 +10,18 @@ export type Exception = {
 /** Lists the differences that have no exception, and the exceptions that have no difference or no reason. */
 export function judge(differences: readonly string[], exceptions: readonly Exception[]): string[] {
   const unexplained = new Set(differences);
-  const faults: string[] = [];
+  const problems: string[] = [];
   for (const { step, differences: patterns, wasWrongBecause } of exceptions) {
     if (wasWrongBecause.trim() === '')
-      faults.push(`${step}: the exception must say why the old result was wrong`);
+      problems.push(`${step}: the exception must say why the old result was wrong`);
     for (const pattern of patterns) {
-      const matched = differences.filter((one) => one.startsWith(`${step} > `) && pattern.test(one));
+      const matched = differences.filter(
+        (difference) => difference.startsWith(`${step} > `) && pattern.test(difference),
+      );
       if (matched.length === 0)
-        faults.push(`${step}: the exception ${pattern} matches nothing, so remove it`);
-      for (const one of matched) unexplained.delete(one);
+        problems.push(`${step}: the exception ${pattern} matches nothing, so remove it`);
+      for (const difference of matched) unexplained.delete(difference);
     }
   }
-  return [...unexplained, ...faults];
+  return [...unexplained, ...problems];
 }

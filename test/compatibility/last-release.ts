@@ -16,12 +16,12 @@ const skip = await skipWithout('nats', 'redis');
 export function testAgainstLastRelease(steps: readonly Step[]): void {
   test(`${steps.length} steps have the same results as on ${LAST_RELEASE}`, { skip }, async () => {
     const differences = compare(await recordRelease(LAST_RELEASE, steps), await record(cliProgram(), steps));
-    const notRun = BROAD.filter((step) => !steps.includes(step)).map(({ name }) => name);
-    const faults = judge(
+    const skippedSteps = BROAD.filter((step) => !steps.includes(step)).map(({ name }) => name);
+    const problems = judge(
       differences,
-      EXCEPTIONS.filter(({ step }) => !notRun.includes(step)),
+      EXCEPTIONS.filter(({ step }) => !skippedSteps.includes(step)),
     );
     const advice = "Users' scripts may depend on these results. See test/compatibility/README.md.";
-    assert.ok(faults.length === 0, [advice, ...faults].join('\n'));
+    assert.ok(problems.length === 0, [advice, ...problems].join('\n'));
   });
 }

@@ -20,12 +20,13 @@ const MASKS: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** Fields of which only the type is compared: positions, times, ciphertexts and prose. */
-const VOLATILE = /^(?:clock|COLONNADE_EVENT_CLOCK|number|ms|stamp|\w+_b64|detail|summary|description)$/u;
+const VOLATILE_FIELD =
+  /^(?:clock|COLONNADE_EVENT_CLOCK|number|ms|stamp|\w+_b64|detail|summary|description)$/u;
 /** The counters in `health` and `status`. */
-const TRAFFIC =
+const TRAFFIC_FIELD =
   /^(?:messages|bytes|count|waiting|requests|pending|unacknowledged|redelivered|readers|id|\w+(?:Ms|Seq))$/u;
 /** The steps whose whole output a script uses as one value. */
-const BARE_VALUE = /^pillar reveal .*--field|--value-only/u;
+const BARE_VALUE_STEP = /^pillar reveal .*--field|--value-only/u;
 
 /** @param isBaseline whether this is the earlier of the two versions */
 export function normalize(recording: Recording, isBaseline: boolean): Fields {
@@ -38,24 +39,24 @@ function normalizeResult(result: Fields, step: string, isBaseline: boolean): Jso
     // Only a problem document is meant for scripts.
     if (key === 'stderr') return mask(parseJson(/^\{.*/mu.exec(String(value))?.[0] ?? '{}') ?? null);
     if (key !== 'stdout') return mask(value);
-    if (BARE_VALUE.test(step)) return value;
+    if (BARE_VALUE_STEP.test(step)) return value;
     const output = mask(parseJson(String(value)) ?? splitLines(String(value)));
     return /^(?:status|health --json)/u.test(step) ? maskTraffic(output) : output;
   });
 }
 
 function maskTraffic(value: Json, key = ''): Json {
-  if (Array.isArray(value)) return value.map((one) => maskTraffic(one));
+  if (Array.isArray(value)) return value.map((item) => maskTraffic(item));
   if (isFields(value)) return mapFields(value, maskTraffic);
-  if (TRAFFIC.test(key)) return typeOf(value);
+  if (TRAFFIC_FIELD.test(key)) return toTypePlaceholder(value);
   return typeof value === 'string' ? value.replaceAll(/(?<= {2})(?:[\d.]+(?= )|\w{22}$)/gu, '<n>') : value;
 }
 
 export const isFields = (value: Json | undefined): value is Fields =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
-function mapFields(fields: Fields, change: (value: Json, key: string) => Json): Fields {
-  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, change(value, key)]));
+function mapFields(fields: Fields, transform: (value: Json, key: string) => Json): Fields {
+  return Object.fromEntries(Object.entries(fields).map(([key, value]) => [key, transform(value, key)]));
 }
 
 /** Keeps the digits of numbers that JavaScript would write differently, such as 1.0. */
@@ -75,13 +76,14 @@ function splitLines(text: string): string[] {
   return (text.match(/.+/gu) ?? []).map((line) => line.trim().replaceAll(/ {2,}/gu, '  '));
 }
 
-const typeOf = (value: Json) => (String(value).startsWith('<number ') ? '<number>' : `<${typeof value}>`);
+const toTypePlaceholder = (value: Json) =>
+  String(value).startsWith('<number ') ? '<number>' : `<${typeof value}>`;
 
 function mask(value: Json, key = ''): Json {
-  if (VOLATILE.test(key)) return typeOf(value);
+  if (VOLATILE_FIELD.test(key)) return toTypePlaceholder(value);
   // A refresh is sent a moment after its generation ends.
   if (key === 'refresh' && value === 'waiting') return 'notified';
-  if (Array.isArray(value)) return value.map((one) => mask(one));
+  if (Array.isArray(value)) return value.map((item) => mask(item));
   if (isFields(value)) return mapFields(value, mask);
   if (typeof value !== 'string') return value;
   const parsed = parseJson(value);

@@ -12,7 +12,7 @@ import { fileURLToPath, pathToFileURL } from 'node:url';
  * The modules that find the programs, run the CLI in the test's process, and set up NATS and Redis.
  * The bridge client is replaced too, because unlike the released Salt modules it refuses a reply with a new field.
  */
-const REPLACED = [
+const REPLACED_MODULES = [
   'packages/service-kit/src/programs.ts',
   'packages/cli/src/run.ts',
   'packages/embedded/src/bridge-client.ts',
@@ -21,7 +21,7 @@ const REPLACED = [
 ];
 
 const replacements = new Map(
-  REPLACED.map((file) => [pathToFileURL(file).href, new URL(`../../${file}`, import.meta.url).href]),
+  REPLACED_MODULES.map((file) => [pathToFileURL(file).href, new URL(`../../${file}`, import.meta.url).href]),
 );
 /** Lists the modules that were loaded and the arguments of the processes that were started, one per line. */
 const trace = String(process.env.COLONNADE_TEST_TRACE);

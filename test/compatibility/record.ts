@@ -15,8 +15,8 @@ export async function record(
   steps: readonly Step[],
   settings: NodeJS.ProcessEnv = {},
 ): Promise<Recording> {
-  await using owner = new AsyncDisposableStack();
-  const installation = await startInstallation(program, settings, owner);
+  await using resources = new AsyncDisposableStack();
+  const installation = await startInstallation(program, settings, resources);
   await installation.settle();
   const takeHookRuns = await recordHooks(installation);
   const recording: Recording = {};

@@ -57,29 +57,39 @@ async function runReleasedFile(release: string, file: string, signal: AbortSigna
 }
 
 async function compareResults(t: TestContext, file: string, results: readonly Result[]): Promise<void> {
-  const listed = DIFFERENCES.flatMap(({ tests }) => tests).filter((one) => one.file === file);
+  const expectedFailures = DIFFERENCES.flatMap(({ tests }) => tests).filter(
+    (failure) => failure.file === file,
+  );
   const occurred = new Set<object>();
   for (const { name, error, skip = false } of results) {
-    const difference = listed.find((one) => name.includes(one.name) && (skip || one.error.test(error ?? '')));
+    const difference = expectedFailures.find(
+      (failure) => name.includes(failure.name) && (skip || failure.error.test(error ?? '')),
+    );
     if (difference) occurred.add(difference);
     await t.test(name, { skip }, () => assert.ok(error === undefined || difference, error));
   }
-  const gone = listed.filter((one) => !occurred.has(one)).map(({ name }) => name);
-  assert.deepEqual(gone, [], `differences.ts lists differences that did not occur: ${gone.join('; ')}`);
+  const missingFailures = expectedFailures
+    .filter((failure) => !occurred.has(failure))
+    .map(({ name }) => name);
+  assert.deepEqual(
+    missingFailures,
+    [],
+    `differences.ts lists differences that did not occur: ${missingFailures.join('; ')}`,
+  );
 }
 
-/** @param used the modules that the test file loaded, and the programs that it started */
-function assertThisVersionRan(release: string, used: ReadonlySet<string>): void {
+/** @param usedFiles the modules that the test file loaded, and the programs that it started */
+function assertThisVersionRan(release: string, usedFiles: ReadonlySet<string>): void {
   const names = Object.keys(PROGRAMS) as ProgramName[];
   const released = [CLI, ...Object.values(PROGRAMS), ...names.map(bundleOf)];
   assert.deepEqual(
-    released.filter((file) => used.has(path.join(release, file))),
+    released.filter((file) => usedFiles.has(path.join(release, file))),
     [],
     "the release's own programs ran",
   );
   const current = [path.join(import.meta.dirname, '..', '..', CLI), ...names.map(programOf)];
   assert.ok(
-    current.some((file) => used.has(file)),
+    current.some((file) => usedFiles.has(file)),
     'no program of this version ran',
   );
 }

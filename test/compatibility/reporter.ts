@@ -17,12 +17,12 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
     const isInherited = failure && 'failureType' in failure && failure.failureType === 'subtestsFailed';
     const error = isInherited ? undefined : failure;
     if (data.details.type === 'suite' && !error && !data.skip) continue;
-    yield `${JSON.stringify({ name, skip: data.skip, error: error && describe(error.cause ?? error) })}\n`;
+    yield `${JSON.stringify({ name, skip: data.skip, error: error && formatError(error.cause ?? error) })}\n`;
   }
 }
 
 /** Includes the causes, because a property test wraps the assertion that failed. */
-function describe(thrown: unknown): string {
-  if (!(thrown instanceof Error)) return inspect(thrown);
-  return thrown.cause === undefined ? `${thrown.stack}` : `${thrown.stack}\n${describe(thrown.cause)}`;
+function formatError(error: unknown): string {
+  if (!(error instanceof Error)) return inspect(error);
+  return error.cause === undefined ? `${error.stack}` : `${error.stack}\n${formatError(error.cause)}`;
 }

@@ -1,5 +1,5 @@
 /** Series that a busy machine can bring about, through a timeout or a retry. */
-const OF_STRAIN = [
+const LOAD_DEPENDENT_SERIES = [
   /^\w*_(?:errors|faults|failures|failing|retries|dropped|refused|slow)[_{]/u,
   /\b(?:code|outcome|reason|duplicate)="(?!(?:ok|taken|updated|run|stored|false)")/u,
   /\bstatus="(?:499|5\d\d)"/u,
@@ -8,13 +8,13 @@ const OF_STRAIN = [
 
 /**
  * Lists the type of each metric in Prometheus's text format, and Colonnade's own series without their values.
- * @param onlyCertain leaves out the series that another run may lack. A counter that is still zero was created at startup.
+ * @param onlyStable leaves out the series that another run may lack. A counter that is still zero was created at startup.
  */
-export function listSeries(text: string, onlyCertain: boolean): string[] {
-  const isCertain = (line: string) =>
-    /_total\{.* 0$/u.test(line) || !OF_STRAIN.some((pattern) => pattern.test(line));
+export function listSeries(text: string, onlyStable: boolean): string[] {
+  const isStable = (line: string) =>
+    /_total\{.* 0$/u.test(line) || !LOAD_DEPENDENT_SERIES.some((pattern) => pattern.test(line));
   const series = (text.match(/^colonnade_.*/gmu) ?? [])
-    .filter((line) => !onlyCertain || isCertain(line))
+    .filter((line) => !onlyStable || isStable(line))
     .map((line) => `${/^\w+/u.exec(line)}{${(line.match(/\w+="(?:[^"\\]|\\.)*"/gu) ?? []).sort()}}`);
   return [...(text.match(/^# TYPE .*/gmu) ?? []), ...series];
 }

@@ -21,11 +21,11 @@ export const PHONE = { width: 390, height: 844 };
 /** Starts a headless Chromium with host name resolution disabled. */
 export function launchBrowser(): Promise<Browser> {
   if (withoutBrowser) throw new Error(withoutBrowser);
-  const off = ['gpu', 'quic', 'background-networking', 'component-update', 'sync'].map(
+  const disableFlags = ['gpu', 'quic', 'background-networking', 'component-update', 'sync'].map(
     (name) => `--disable-${name}`,
   );
   const args = [
-    ...off,
+    ...disableFlags,
     '--no-first-run',
     '--no-proxy-server',
     '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
@@ -42,21 +42,21 @@ export type Tab = Awaited<ReturnType<typeof openTab>>;
 export async function openTab(browser: Browser, url: string) {
   const page = await browser.newPage({ viewport: DESKTOP, timezoneId: 'UTC', reducedMotion: 'reduce' });
   page.setDefaultTimeout(45_000);
-  const faults: string[] = [];
+  const problems: string[] = [];
   const addresses: string[] = [];
-  page.on('pageerror', (error) => faults.push(error.message));
+  page.on('pageerror', (error) => problems.push(error.message));
   page.on(
     'console',
-    (message) => /^Failed to load resource|^\[DOM\]/u.test(message.text()) || faults.push(message.text()),
+    (message) => /^Failed to load resource|^\[DOM\]/u.test(message.text()) || problems.push(message.text()),
   );
   page.on('framenavigated', (frame) => addresses.push(frame.url()));
   page.on('request', (request) =>
-    (request.url().startsWith(`${url}/`) ? addresses : faults).push(request.url()),
+    (request.url().startsWith(`${url}/`) ? addresses : problems).push(request.url()),
   );
   const button = (name: string | RegExp) => page.getByRole('button', { name, exact: true });
   return {
     page,
-    faults,
+    faults: problems,
     addresses,
     button,
     /** Finds the first list row that contains `text`. */
@@ -79,7 +79,7 @@ export async function openTab(browser: Browser, url: string) {
   };
 }
 
-const SERIOUS = `axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
+const AXE_SCRIPT = `axe.run({ preload: false, resultTypes: ['violations'] }).then(({ violations }) => violations
   .filter(({ impact }) => impact === 'serious' || impact === 'critical')
   .map(({ id, nodes }) => id + ': ' + nodes[0].html))`;
 export const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, .feed, .detail, .trio > *, dialog')]
@@ -92,7 +92,7 @@ export const TOO_WIDE = `[...document.querySelectorAll('html, #app, main, .why, 
 export async function findFlaws(page: Page): Promise<string[]> {
   if (!(await page.evaluate("'axe' in window")))
     await page.evaluate(await readFile(new URL(import.meta.resolve('axe-core')), 'utf8'));
-  const found: string[] = [];
+  const problems: string[] = [];
   for (const [colorScheme, size] of [
     ['light', DESKTOP],
     ['dark', DESKTOP],
@@ -100,16 +100,16 @@ export async function findFlaws(page: Page): Promise<string[]> {
   ] as const) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize(size);
-    const faults = [
-      ...(isSoakTest || colorScheme === 'light' ? await page.evaluate<string[]>(SERIOUS) : []),
+    const viewportProblems = [
+      ...(isSoakTest || colorScheme === 'light' ? await page.evaluate<string[]>(AXE_SCRIPT) : []),
       ...(await page.evaluate<string[]>(TOO_WIDE)),
     ];
-    found.push(...faults.map((fault) => `${colorScheme}, ${size.width}: ${fault}`));
+    problems.push(...viewportProblems.map((problem) => `${colorScheme}, ${size.width}: ${problem}`));
   }
   await page.setViewportSize(TABLET);
-  found.push(...(await page.evaluate<string[]>(TOO_WIDE)).map((fault) => `${TABLET.width}: ${fault}`));
+  problems.push(...(await page.evaluate<string[]>(TOO_WIDE)).map((problem) => `${TABLET.width}: ${problem}`));
   await page.setViewportSize(DESKTOP);
-  return found;
+  return problems;
 }
 
 /** Waits until nothing on the page is loading. */

@@ -31,12 +31,12 @@ import { scenesOf } from './scenes.ts';
 
 const CLI = cliProgram();
 const ROOT = { tgt_type: 'root' };
-const PATIENT = { limitMs: 45_000, everyMs: 100 };
+const LONG_WAIT = { limitMs: 45_000, everyMs: 100 };
 const NUMBERS_FROM_TOP = `[...document.querySelectorAll('.pad > *')]
   .sort((a, b) => a.offsetTop - b.offsetTop).map((row) => Number(/value_(\\d+)/.exec(row.textContent)[1]))`;
 
 describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let world: TestStack;
   let write: ReturnType<typeof writeEstate>;
   let pids: Map<string, string>;
@@ -44,43 +44,43 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   let link: string;
 
   before(async () => {
-    const auditPolicyFile = path.join(owned.use(await tempDir('console')).path, 'policy.yaml');
+    const auditPolicyFile = path.join(resources.use(await tempDir('console')).path, 'policy.yaml');
     await writeFile(
       auditPolicyFile,
       'apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: RequestResponse}]\n',
     );
-    world = owned.use(
+    world = resources.use(
       await stackForTests({ exchangePort: 0, auditPolicyFile, env: { REQUEST_BUDGET_MS: '30000' } }),
     );
     write = writeEstate(world.api);
     pids = await fillStory(world);
-    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
+    tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
     link = await createConsoleLink(world.stack, SHOP);
     await tab.page.goto(link);
     await settle(tab.page);
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   const get = async (url: string) => (await world.api.call('GET', url)).value as ValueObject;
   const explain = () => get(`/explain?master=${MASTER}&minion_id=shop-1.example`);
   /** Returns the value that shop-1 receives, as JSON. */
-  const stored = async (name: string) =>
+  const fetchValue = async (name: string) =>
     orderedText(((await explain()).keys as ValueObject[]).find((key) => key.name === name)?.value ?? null);
-  const becomes = (name: string, json: string) =>
-    waitFor(`${name} = ${json}`, async () => (await stored(name)) === json, PATIENT);
-  const colonnade = (...words: string[]) => {
+  const waitForValue = (name: string, json: string) =>
+    waitFor(`${name} = ${json}`, async () => (await fetchValue(name)) === json, LONG_WAIT);
+  const colonnade = (...args: string[]) => {
     const { api, secrets, dir } = world.stack;
     const env = {
       COLONNADE_URL: api.url,
       COLONNADE_TOKEN_FILE: secrets.adminTokenFile,
       XDG_CONFIG_HOME: dir,
     };
-    return promisify(execFile)(process.execPath, [CLI, ...words], { env });
+    return promisify(execFile)(process.execPath, [CLI, ...args], { env });
   };
   const field = () => editorField(tab.page);
   const press = (key: string) => tab.page.keyboard.press(key);
-  const focused = (text: string) => tab.page.locator('button:focus', { hasText: text }).waitFor();
+  const waitForFocus = (text: string) => tab.page.locator('button:focus', { hasText: text }).waitFor();
   const edit = async (screen: string, text: string) => {
     await tab.go(screen);
     await tab.button('Change').click();
@@ -120,9 +120,9 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.row('payment_host').click();
     await tab.button('Put back pay-eu-2.example').click();
     await tab.button('Save for 24 minions').click();
-    await becomes('payment_host', '"pay-eu-2.example"');
+    await waitForValue('payment_host', '"pay-eu-2.example"');
     await tab.button('Undo').click();
-    await becomes('payment_host', '"pay.staging.example"');
+    await waitForValue('payment_host', '"pay.staging.example"');
     await tab.sees('Undone');
   });
 
@@ -133,11 +133,11 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await press('j');
     await tab.sees('Put back 2026.11.2');
     await press('Enter');
-    await focused('Put back');
+    await waitForFocus('Put back');
     await press('Enter');
     await tab.page.locator('.reason input:focus').waitFor();
     await press('Enter');
-    await becomes('release', '"2026.11.2"');
+    await waitForValue('release', '"2026.11.2"');
   });
 
   test('putting back removes a new override, and restores a deleted key', async () => {
@@ -149,7 +149,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       await tab.go(`${SHOP}?key=${name}`);
       await tab.button(`Put back ${value}`).click();
       await tab.button(/^Save/u).click();
-      await becomes(name, `"${value}"`);
+      await waitForValue(name, `"${value}"`);
       await tab.sees(`${name} was `);
     }
   });
@@ -160,7 +160,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await write.update(pids.get('shops/release') ?? '', 'hotfix');
     await tab.button(/^Save/u).click();
     await tab.sees('changed release in the meantime');
-    assert.equal(await stored('release'), '"hotfix"');
+    assert.equal(await fetchValue('release'), '"hotfix"');
     await tab.button('Something changed. Show it').click();
     await tab.row('hotfix').waitFor();
   });
@@ -177,11 +177,11 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await edit(`${SHOP}?key=motd`, '1.10');
     await tab.button('Preview').click();
     await tab.button('Save all').click();
-    await becomes('motd', '"1.10"');
+    await waitForValue('motd', '"1.10"');
   });
 
   test('Undo restores the other values when someone has since changed the first one', async () => {
-    const motd = await stored('motd');
+    const motd = await fetchValue('motd');
     await tab.go(SHOP);
     for (const name of ['release', 'motd']) {
       await tab.row(name).click();
@@ -194,7 +194,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await write.update(pids.get('shops/release') ?? '', 'hotfix');
     await tab.button('Undo').click();
     await tab.sees('Undo failed');
-    assert.deepEqual([await stored('release'), await stored('motd')], ['"hotfix"', motd]);
+    assert.deepEqual([await fetchValue('release'), await fetchValue('motd')], ['"hotfix"', motd]);
   });
 
   test('a save against a newer version shows both values and overwrites neither', async () => {
@@ -204,9 +204,9 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.button(/^Save/u).click();
     await tab.sees('saved a different value');
     assert.deepEqual(await tab.page.locator('.diff > *').allInnerTexts(), ['GBP', 'CHF']);
-    assert.deepEqual([await stored('currency'), await editorText(tab.page)], ['"GBP"', 'CHF']);
+    assert.deepEqual([await fetchValue('currency'), await editorText(tab.page)], ['"GBP"', 'CHF']);
     await tab.button('Overwrite with mine').click();
-    await becomes('currency', '"CHF"');
+    await waitForValue('currency', '"CHF"');
   });
 
   test('an edit keeps large integers, floats and the order of keys', async () => {
@@ -219,10 +219,10 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.sees('This cannot be saved');
     await field().fill(text.replace('old', 'new'));
     await tab.button(/^Save/u).click();
-    await becomes('exact', json.replace('old', 'new'));
+    await waitForValue('exact', json.replace('old', 'new'));
   });
 
-  const revealed = async (pid: string) =>
+  const reveal = async (pid: string) =>
     ((await world.api.call('POST', `/pillars/${pid}/reveal`)).value as ValueObject).value;
   const save = async () => {
     await tab.button(/^Save/u).click();
@@ -240,7 +240,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       await tab.button('Change').click();
       await field().press('Control+v');
       await save();
-      assert.equal(await revealed(pid), text);
+      assert.equal(await reveal(pid), text);
     }
     const mixed = texts.crlf_file + texts.ssh_key;
     await tab.button('Change').click();
@@ -248,7 +248,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       .getByLabel('Read a file')
       .setInputFiles({ name: 'f', mimeType: 'text/plain', buffer: Buffer.from(mixed) });
     await save();
-    assert.equal(await revealed(pid), mixed);
+    assert.equal(await reveal(pid), mixed);
     await tab.go(`pillars/${pid}`);
     await tab.button('Reveal for 30 s').click();
     await tab.button('Hide').waitFor();
@@ -258,7 +258,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await field().press('Control+End');
     await page.keyboard.type('c\n');
     await save();
-    assert.equal(await stored('crlf'), '"a\\r\\nb\\r\\nc\\r\\n"');
+    assert.equal(await fetchValue('crlf'), '"a\\r\\nb\\r\\nc\\r\\n"');
   });
 
   test('a secret changes type only when the user confirms it, and Enter does not become part of its value', async () => {
@@ -274,13 +274,13 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.page.getByLabel('Save it as text').check();
     await save();
     await tab.sees('shop_db was saved: text, 7 characters');
-    assert.equal(await revealed(pid), 'hunter2');
+    assert.equal(await reveal(pid), 'hunter2');
   });
 
   test('a plain pillar gets a secret field and a reference in YAML; fields are revealed, replaced and rotated', async () => {
     const { page } = tab;
     const { pid } = await write.pillar(ROOT, 'relay', { port: 25n });
-    const fieldOf = async (path: string) =>
+    const revealField = async (path: string) =>
       ((await world.api.call('POST', `/pillars/${pid}/reveal?field=${path}`)).value as ValueObject).value;
     const row = (path: string) => page.locator('.field', { hasText: new RegExp(`^${path}`, 'u') });
     await tab.go(`pillars/${pid}`);
@@ -292,7 +292,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     );
     assert.doesNotMatch((await page.locator('.editor .changes').textContent()) ?? '', /first-text/u);
     await save();
-    const made = await fieldOf('made');
+    const generatedValue = await revealField('made');
 
     await tab.go(`${SHOP}?key=relay`);
     await row('again').getByRole('link', { name: 'relay:port' }).waitFor();
@@ -302,11 +302,11 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await row('password').getByRole('button', { name: 'Replace' }).click();
     await field().fill('second-text');
     await save();
-    assert.equal(await fieldOf('password'), 'second-text');
+    assert.equal(await revealField('password'), 'second-text');
     await row('made').getByRole('button', { name: 'Rotate' }).click();
     await tab.button('Rotate for all its minions').click();
     await tab.sees('made was rotated');
-    assert.notEqual(await fieldOf('made'), made);
+    assert.notEqual(await revealField('made'), generatedValue);
 
     const outline = { pin: { '!secret': 1234n }, gone: { '!ref': 'nowhere' } };
     await world.api.call('PUT', `/pillars/${pid}/outline?force=true`, { outline }, { 'if-match': '*' });
@@ -343,7 +343,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     ]);
     await tab.button(/^Put back/u).click();
     await tab.button('Save for 3 minions').click();
-    await becomes('feature_flags', '{"new_cart":false}');
+    await waitForValue('feature_flags', '{"new_cart":false}');
     await tab.sees('feature_flags was put back');
   });
 
@@ -358,7 +358,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await choose();
     await tab.sees('There is no Undo');
     await tab.button('Save 1 change').click();
-    await becomes('kernel_reboot', '"nightly"');
+    await waitForValue('kernel_reboot', '"nightly"');
     await tab.sees('1 pillar put back');
     await choose();
     await tab.sees('The pillars already match their state at that time');
@@ -368,15 +368,15 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     await tab.go('activity');
     await settle(tab.page);
     const top = tab.page.locator('.event p').first();
-    const shown = async () => [await top.textContent(), await top.boundingBox()];
-    const earlier = await shown();
+    const readTopRow = async () => [await top.textContent(), await top.boundingBox()];
+    const earlier = await readTopRow();
     await colonnade('pillar', 'create', 'greeting', '--root', '--value', '1');
     await tab.sees(/Show \d new/u);
-    assert.deepEqual(await shown(), earlier);
+    assert.deepEqual(await readTopRow(), earlier);
     await waitFor(
       'the record',
       async () => orderedText(await get('/audit?name=greeting')).includes('create'),
-      PATIENT,
+      LONG_WAIT,
     );
     await tab.button(/Show \d new/u).click();
     await tab.sees('bootstrap-admin created greeting in base');
@@ -453,13 +453,13 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
   });
 
   test('axe finds nothing serious in dark and light, and nothing scrolls sideways at 390 px', async () => {
-    const found: string[] = [];
+    const problems: string[] = [];
     for (const [name, show] of Object.entries(scenesOf(tab, pids))) {
       await show();
-      found.push(...(await findFlaws(tab.page)).map((flaw) => `${name}, ${flaw}`));
+      problems.push(...(await findFlaws(tab.page)).map((problem) => `${name}, ${problem}`));
       await press('Escape');
     }
-    assert.deepEqual(found, []);
+    assert.deepEqual(problems, []);
   });
 
   test('the mark disappears automatically when a generation accepts the value', async () => {
@@ -533,7 +533,9 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       const { stage, verb, requestURI } = JSON.parse(line);
       return stage === 'ResponseComplete' && verb === 'create' && requestURI === '/pillars';
     };
-    const line = text.split('\n').find((one) => one.includes('greeting') && isChange(one)) ?? assert.fail();
+    const line =
+      text.split('\n').find((candidate) => candidate.includes('greeting') && isChange(candidate)) ??
+      assert.fail();
     await log.write('G', text.indexOf('greeting', text.indexOf(line)));
     await assert.rejects(colonnade('audit', 'list', '--name', 'greeting'), {
       code: 8,
@@ -577,7 +579,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
     const { page } = tab;
     const { dir, auditLog, secrets } = world.stack;
     await page.clock.install();
-    const ends = [
+    const hideTriggers = [
       () => page.clock.fastForward(30_000),
       () => tab.row('db_host').click(),
       () =>
@@ -585,11 +587,11 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
           "Object.defineProperty(document, 'hidden', { value: true }).dispatchEvent(new Event('visibilitychange'))",
         ),
     ];
-    for (const end of ends) {
+    for (const trigger of hideTriggers) {
       await tab.go(`${SHOP}?key=db_password`);
       await tab.button('Reveal for 30 s').click();
       await tab.sees(SECRET);
-      await end();
+      await trigger();
       assert.ok(!(await page.content()).includes(SECRET));
     }
     const { cookies, origins } = await page.context().storageState({ indexedDB: true });
@@ -599,7 +601,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       'the records',
       async () =>
         ((await get('/audit?kind=reveal&name=db_password&limit=3')).items as unknown[]).length === 3,
-      PATIENT,
+      LONG_WAIT,
     );
     const files = [
       auditLog,
@@ -612,7 +614,7 @@ describe('the console in Chromium', { skip: withoutBrowser, timeout: 600_000 }, 
       ...tab.addresses.filter((address) => address !== link),
       await page.content(),
     ].join();
-    for (const hidden of [SECRET, secrets.adminToken, link.split('code=')[1] ?? ''])
-      assert.ok(!traces.includes(hidden));
+    for (const secret of [SECRET, secrets.adminToken, link.split('code=')[1] ?? ''])
+      assert.ok(!traces.includes(secret));
   });
 });

@@ -74,26 +74,29 @@ const MERGES: Record<string, [string, string, string, string?, string[][]?]> = {
   ],
 };
 
-for (const [name, [base, mine, theirs, both, clashes = []]] of Object.entries(MERGES)) {
-  test(`keeping both ${both === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
-    const kept = keepBoth(parseValue(base), parseValue(mine), parseValue(theirs));
-    assert.deepEqual([write(kept?.outline), kept?.clashes.map(({ path }) => path) ?? []], [both, clashes]);
+for (const [name, [base, mine, theirs, expected, conflicts = []]] of Object.entries(MERGES)) {
+  test(`keeping both ${expected === undefined ? 'refuses' : 'takes'}: ${name}`, () => {
+    const merged = keepBoth(parseValue(base), parseValue(mine), parseValue(theirs));
+    assert.deepEqual(
+      [write(merged?.outline), merged?.clashes.map(({ path }) => path) ?? []],
+      [expected, conflicts],
+    );
   });
 }
 
 test('a conflict says whether it concerns a value, an order or a deletion', () => {
-  const tell = (base: string, mine: string, theirs: string) =>
+  const describeMerge = (base: string, mine: string, theirs: string) =>
     describeClashes('db', keepBoth(parseValue(base), parseValue(mine), parseValue(theirs))?.clashes ?? []);
   assert.equal(
-    tell('{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'),
+    describeMerge('{"a":1,"b":1,"c":1}', '{"b":1,"a":1,"c":1}', '{"a":1,"c":1,"b":1}'),
     'You both changed the order of the fields in db. Your order wins.',
   );
   assert.equal(
-    tell('{"a":{"x":1,"y":1},"b":1}', '{"a":{"x":2,"y":1},"b":2}', '{"b":3}'),
+    describeMerge('{"a":{"x":1,"y":1},"b":1}', '{"a":{"x":2,"y":1},"b":2}', '{"b":3}'),
     'They deleted db:a. Saving restores everything that your draft has there. You both changed db:b. Your version wins.',
   );
   assert.equal(
-    tell('{}', '{"a":1,"b":1,"c":1,"d":1}', '{"a":2,"b":2,"c":2,"d":2}'),
+    describeMerge('{}', '{"a":1,"b":1,"c":1,"d":1}', '{"a":2,"b":2,"c":2,"d":2}'),
     'You both changed db:a, db:b, db:c and 1 more. Your version wins.',
   );
 });
@@ -127,50 +130,54 @@ function applyChanges(plan: Plan, sides: Side[]): Value | undefined {
 }
 
 /** Returns `value` with its fields in the order of `model`, omitting those that `model` lacks. */
-function shapeIn(value: Value, model: Value | undefined): Value {
+function getSharedShape(value: Value, model: Value | undefined): Value {
   if (typeof value !== 'object' || Array.isArray(value)) return null;
   const inModel = new Map(entriesOf(model as ValueObject));
   const shared = entriesOf(value as ValueObject).filter(([key]) => inModel.has(key));
-  return shared.map(([key, member]) => [key, shapeIn(member, inModel.get(key))]);
+  return shared.map(([key, member]) => [key, getSharedShape(member, inModel.get(key))]);
 }
 
 test('changes to different fields are all kept, and the base fields keep their order', () => {
   const property = fc.property(mapping, (plan) => {
     const after = (...sides: Side[]) => applyChanges(plan, sides) ?? null;
-    const [base, wanted] = [after(), after('mine', 'theirs')];
-    const both = keepBoth(base, after('mine'), after('theirs'));
-    assert.deepEqual(both, { outline: wanted, clashes: [] });
-    assert.deepEqual(shapeIn(both?.outline ?? null, base), shapeIn(wanted, base));
+    const [base, expected] = [after(), after('mine', 'theirs')];
+    const merged = keepBoth(base, after('mine'), after('theirs'));
+    assert.deepEqual(merged, { outline: expected, clashes: [] });
+    assert.deepEqual(getSharedShape(merged?.outline ?? null, base), getSharedShape(expected, base));
   });
   fc.assert(property, { numRuns: generatedCases(6000) });
 });
 
 test('an override holds only the fields that differ', () => {
   const inherited = parseValue('{"a":{"x":1,"y":1},"l":[1],"p":{"!secret":null}}');
-  const changed = (json: string) => write(changedFields(inherited, parseValue(json)));
-  assert.equal(changed('{"a":{"x":1,"y":2},"l":[1,2],"p":{"!secret":null}}'), '{"a":{"y":2},"l":[1,2]}');
-  assert.equal(changed('{"p":{"!secret":"new"},"n":{}}'), '{"p":{"!secret":"new"},"n":{}}');
-  assert.equal(changed('{"a":{"x":1}}'), undefined);
+  const formatChangedFields = (json: string) => write(changedFields(inherited, parseValue(json)));
+  assert.equal(
+    formatChangedFields('{"a":{"x":1,"y":2},"l":[1,2],"p":{"!secret":null}}'),
+    '{"a":{"y":2},"l":[1,2]}',
+  );
+  assert.equal(formatChangedFields('{"p":{"!secret":"new"},"n":{}}'), '{"p":{"!secret":"new"},"n":{}}');
+  assert.equal(formatChangedFields('{"a":{"x":1}}'), undefined);
 });
 
 test('where lists are appended, an override holds the new items, and the inherited ones stay', () => {
-  const [inherited, wanted] = [
+  const [inherited, desired] = [
     parseValue('{"l":[1,null,1],"m":{"x":1}}'),
     parseValue('{"l":[null,1,1.0,null],"m":{}}'),
   ];
-  assert.equal(write(changedFields(inherited, wanted, true)), '{"l":[1.0,null]}');
-  assert.deepEqual(keptFields(inherited, wanted, true), [['l'], ['m', 'x']]);
-  assert.deepEqual(keptFields(inherited, wanted, false), [['m', 'x']]);
+  assert.equal(write(changedFields(inherited, desired, true)), '{"l":[1.0,null]}');
+  assert.deepEqual(keptFields(inherited, desired, true), [['l'], ['m', 'x']]);
+  assert.deepEqual(keptFields(inherited, desired, false), [['m', 'x']]);
 });
 
 test('an appended list cannot be reordered or have an item inserted before the inherited ones', () => {
-  const reordered = (list: string) =>
+  const findReordered = (list: string) =>
     reorderedLists(parseValue('{"m":{"l":[1,2]}}'), parseValue(`{"m":{"l":${list}}}`));
-  for (const list of ['[2,1]', '[0,1,2]', '[1,3,2]']) assert.deepEqual(reordered(list), [['m', 'l']], list);
-  for (const list of ['[1,2]', '[1,2,1]', '[2]', '"text"']) assert.deepEqual(reordered(list), [], list);
+  for (const list of ['[2,1]', '[0,1,2]', '[1,3,2]'])
+    assert.deepEqual(findReordered(list), [['m', 'l']], list);
+  for (const list of ['[1,2]', '[1,2,1]', '[2]', '"text"']) assert.deepEqual(findReordered(list), [], list);
 });
 
-const valueOfFile = async (name: string, text: string, isSecret = false) =>
+const readFileValue = async (name: string, text: string, isSecret = false) =>
   readEntry(await readFile(new File([text], name), isSecret), isSecret).value;
 
 test('a byte order mark and CRLF change nothing in JSON, YAML or one line of text', async () => {
@@ -183,17 +190,17 @@ test('a byte order mark and CRLF change nothing in JSON, YAML or one line of tex
   ] as const) {
     const crlf = text.replaceAll('\n', '\r\n');
     for (const saved of [text, crlf, `\ufeff${text}`, `\ufeff${crlf}`])
-      assert.equal(write(await valueOfFile(name, saved, isSecret)), json, JSON.stringify(saved));
+      assert.equal(write(await readFileValue(name, saved, isSecret)), json, JSON.stringify(saved));
   }
 });
 
 test('a multiline text file is preserved byte for byte', async () => {
   const text = '\ufeffa\r\nb\r\n';
-  for (const isSecret of [false, true]) assert.equal(await valueOfFile('a.conf', text, isSecret), text);
+  for (const isSecret of [false, true]) assert.equal(await readFileValue('a.conf', text, isSecret), text);
 });
 
 test('text is treated as possibly secret if it has any tag that is not known to be harmless', () => {
-  const doubtful = [
+  const suspicious = [
     'a: !secret b',
     'a: [!secret "b',
     'a:!secret b',
@@ -202,23 +209,23 @@ test('text is treated as possibly secret if it has any tag that is not known to 
     '!<x> b',
   ];
   const harmless = ['a: !ref b:c', '{"!text": "a"}', 'Welcome!', '#!/bin/sh', 'a: !!binary AA=='];
-  assert.deepEqual([...doubtful, ...harmless].filter(hasDoubtfulTag), doubtful);
+  assert.deepEqual([...suspicious, ...harmless].filter(hasDoubtfulTag), suspicious);
 });
 
 test('the initial bundle includes neither CodeMirror nor the YAML parser, and both ship with their licenses', async () => {
   const { metafile, files } = await buildConsole();
-  const sourcesOf = (file: string): string[] => {
+  const listSources = (file: string): string[] => {
     const { inputs = {}, imports = [] } = metafile.outputs[file] ?? {};
-    const needed = imports.filter(({ kind }) => kind === 'import-statement');
-    return [...Object.keys(inputs), ...needed.flatMap(({ path }) => sourcesOf(path))];
+    const staticImports = imports.filter(({ kind }) => kind === 'import-statement');
+    return [...Object.keys(inputs), ...staticImports.flatMap(({ path }) => listSources(path))];
   };
-  const first = sourcesOf('dist/main.js');
+  const first = listSources('dist/main.js');
   assert.ok(first.includes('editor/host.tsx'));
   assert.deepEqual(
     first.filter((source) => /codemirror|lezer|\/yaml\/|^editor\/.*-form\.tsx/u.test(source)),
     [],
   );
-  const licences = String(files.find(({ name }) => name === 'licences.txt')?.bytes).split('\n');
+  const licenses = String(files.find(({ name }) => name === 'licences.txt')?.bytes).split('\n');
   for (const name of ['@codemirror/view', 'style-mod', 'yaml', 'preact'])
-    assert.ok(licences.includes(name), name);
+    assert.ok(licenses.includes(name), name);
 });

@@ -18,18 +18,18 @@ import { addUser, MASTER, SHOP } from './estate.ts';
 const ROOT = { tgt_type: 'root' };
 const SHOPS = { tgt_type: 'collection', collection_id: 'shops' };
 const SITES = Object.fromEntries(
-  Array.from({ length: 67 }, (_, n) => [`site${n}`, { listen: 443, root: `/srv/www/site${n}` }]),
+  Array.from({ length: 67 }, (_, i) => [`site${i}`, { listen: 443, root: `/srv/www/site${i}` }]),
 );
 
 describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const pids = new Map<string, string>();
   let world: TestStack;
   let write: ReturnType<typeof writeEstate>;
   let tab: Tab;
 
   before(async () => {
-    world = owned.use(await stackForTests());
+    world = resources.use(await stackForTests());
     write = writeEstate(world.api);
     await world.addMaster(MASTER);
     await write.collection('shops');
@@ -38,40 +38,41 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     for (const [name, value] of Object.entries(values))
       pids.set(name, (await write.pillar(SHOPS, name, fromPlain(value))).pid);
     pids.set('key', (await write.pillar(ROOT, 'key', 'old', true)).pid);
-    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
+    tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
     await tab.signIn(world.stack.secrets.adminToken, SHOP);
     await settle(tab.page);
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  const ask = async (method: string, url: string) => (await world.api.call(method, url)).value as ValueObject;
-  const keyOf = async (name: string, minion = 'shop-1.example') =>
-    ((await ask('GET', `/explain?master=${MASTER}&minion_id=${minion}`)).keys as ValueObject[]).find(
+  const callApi = async (method: string, url: string) =>
+    (await world.api.call(method, url)).value as ValueObject;
+  const fetchKey = async (name: string, minion = 'shop-1.example') =>
+    ((await callApi('GET', `/explain?master=${MASTER}&minion_id=${minion}`)).keys as ValueObject[]).find(
       (key) => key.name === name,
     );
   /** Returns the value that a minion receives, as JSON. */
-  const gets = async (name: string, minion?: string) =>
-    orderedText((await keyOf(name, minion))?.value ?? null);
-  const pidOf = async (name: string) => ((await keyOf(name))?.winner as ValueObject | undefined)?.pid;
-  const revealed = async (name: string) => {
-    const pid = await pidOf(name);
-    return toPlain((await ask('POST', `/pillars/${pid}/reveal`)).value ?? null);
+  const fetchValue = async (name: string, minion?: string) =>
+    orderedText((await fetchKey(name, minion))?.value ?? null);
+  const fetchPid = async (name: string) => ((await fetchKey(name))?.winner as ValueObject | undefined)?.pid;
+  const reveal = async (name: string) => {
+    const pid = await fetchPid(name);
+    return toPlain((await callApi('POST', `/pillars/${pid}/reveal`)).value ?? null);
   };
   const field = () => editorField(tab.page);
   const press = (key: string) => tab.page.keyboard.press(key);
   const type = (text: string) => tab.page.keyboard.type(text);
-  const closed = () => tab.page.locator('.editor').waitFor({ state: 'detached' });
+  const waitUntilClosed = () => tab.page.locator('.editor').waitFor({ state: 'detached' });
   const open = async (name: string, button = 'Change') => {
     await tab.go(`${SHOP}?key=${name}`);
     await tab.button(button).click();
     await field().waitFor();
   };
-  const leave = async (name: string, text: string) => {
+  const leaveDraft = async (name: string, text: string) => {
     await open(name);
     await field().fill(text);
     await press('Escape');
-    await closed();
+    await waitUntilClosed();
   };
   const resume = async (draft: string) => {
     await tab.button(/^\d drafts?$/u).click();
@@ -80,9 +81,9 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
   };
   const save = async () => {
     await tab.button(/^Save for/u).click();
-    await closed();
+    await waitUntilClosed();
   };
-  const begin = async (name: string) => {
+  const startNewPillar = async (name: string) => {
     await tab.go(SHOP);
     await settle(tab.page);
     await tab.button('New pillar').click();
@@ -101,7 +102,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
   });
 
   test('the keyboard alone can add a secret field and an autocompleted reference to a new mapping', async () => {
-    await begin('app');
+    await startNewPillar('app');
     await tab.page.getByLabel('Scope').selectOption({ label: 'shops' });
     await field().focus();
     await type('password: !sec');
@@ -123,9 +124,9 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Save for 2 minions').waitFor();
     await press('Control+Enter');
     await tab.sees('app was created for shops');
-    assert.equal(((await revealed('app')) as { password: string }).password, 'hunter2');
-    const pid = await pidOf('app');
-    assert.match(orderedText(await ask('GET', `/pillars/${pid}/versions`)), /For the shop/u);
+    assert.equal(((await reveal('app')) as { password: string }).password, 'hunter2');
+    const pid = await fetchPid('app');
+    assert.match(orderedText(await callApi('GET', `/pillars/${pid}/versions`)), /For the shop/u);
   });
 
   test('overriding one field for one minion previews the result, and Undo reverts all of it', async () => {
@@ -136,12 +137,12 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.deepEqual(await findFlaws(tab.page), []);
     await save();
     await write.update(pids.get('db') ?? '', fromPlain({ host: 'db-2', port: 5432 }));
-    assert.equal(await gets('db'), '{"legacy":true,"host":"db-2","port":6432}');
-    assert.equal(await gets('db', 'shop-2.example'), '{"host":"db-2","port":5432}');
+    assert.equal(await fetchValue('db'), '{"legacy":true,"host":"db-2","port":6432}');
+    assert.equal(await fetchValue('db', 'shop-2.example'), '{"host":"db-2","port":5432}');
     await tab.button('Undo').click();
     await tab.sees('Undone');
-    assert.equal(await gets('db'), '{"host":"db-2","port":5432}');
-    assert.equal(await keyOf('colonnade_merge'), undefined);
+    assert.equal(await fetchValue('db'), '{"host":"db-2","port":5432}');
+    assert.equal(await fetchKey('colonnade_merge'), undefined);
   });
 
   test('an override inherits a secret field, and cannot copy it', async () => {
@@ -153,7 +154,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await onlyChanges.check();
     await tab.page.locator('.result[aria-busy=false]', { hasText: 'pool' }).waitFor();
     await save();
-    const fields = (await keyOf('app'))?.fields as ValueObject[];
+    const fields = (await fetchKey('app'))?.fields as ValueObject[];
     assert.deepEqual(
       fields.map(({ path, is_secret }) => `${path} ${is_secret}`),
       ['password true', 'host false', 'pool false'],
@@ -161,12 +162,12 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
   });
 
   test('a secret and a generated pillar can be created, and an existing name keeps its value', async () => {
-    await begin('pin');
+    await startNewPillar('pin');
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await field().fill('0012\n');
     await save();
-    assert.equal(await revealed('pin'), '0012');
-    await begin('pin');
+    assert.equal(await reveal('pin'), '0012');
+    await startNewPillar('pin');
     await tab.page.getByLabel('Generated').check();
     await tab.page.getByLabel('Length, 16').fill('20');
     assert.match((await tab.page.getByLabel('Rotate every').getAttribute('title')) ?? '', /s, m, h or d/u);
@@ -174,15 +175,15 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.sees('shop-1.example already has a pillar named pin');
     await tab.page.getByLabel('Name', { exact: true }).fill('made');
     await save();
-    assert.equal(await revealed('pin'), '0012');
-    assert.match(String(await revealed('made')), /^\w{20}$/u);
+    assert.equal(await reveal('pin'), '0012');
+    assert.match(String(await reveal('made')), /^\w{20}$/u);
   });
 
-  const shown = (text: string | RegExp) =>
+  const waitForResult = (text: string | RegExp) =>
     tab.page.locator('.result[aria-busy=false]', { hasText: text }).waitFor();
-  const maySave = () => tab.button(/^Save for/u).isEnabled();
-  const postOutline = async (place: object, name: string, outline: object, hidden = false) => {
-    const body = fromPlain({ ...place, name, outline, hidden });
+  const canSave = () => tab.button(/^Save for/u).isEnabled();
+  const postOutline = async (target: object, name: string, outline: object, hidden = false) => {
+    const body = fromPlain({ ...target, name, outline, hidden });
     assert.equal((await world.api.call('POST', '/pillars', body)).status, 201);
   };
 
@@ -193,13 +194,13 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.sees('minions may also get the overridden secrets of base');
     await field().fill('host: mail-1\nport: 587');
     await save();
-    assert.equal(await gets('mail'), '{"host":"mail-1","port":587}');
+    assert.equal(await fetchValue('mail'), '{"host":"mail-1","port":587}');
   });
 
   test('saving a key that an override hides gets a warning', async () => {
     await write.pillar(SHOPS, 'proxy', fromPlain({ port: 3128 }));
-    const own = { tgt_type: 'minion', master: MASTER, minion_id: 'shop-2.example' };
-    await write.pillar(own, 'proxy', fromPlain({ port: 8080 }));
+    const minionTarget = { tgt_type: 'minion', master: MASTER, minion_id: 'shop-2.example' };
+    await write.pillar(minionTarget, 'proxy', fromPlain({ port: 8080 }));
     await open('proxy');
     await field().fill('port: 3128\ntls: true');
     await save();
@@ -215,8 +216,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.sees('minions get relay only through references, because it is hidden in base');
     await field().fill('host: relay-1\nport: 587');
     await save();
-    assert.ok(!(await keyOf('relay'))?.hidden);
-    assert.equal(await gets('relay'), '{"host":"relay-1","port":587}');
+    assert.ok(!(await fetchKey('relay'))?.hidden);
+    assert.equal(await fetchValue('relay'), '{"host":"relay-1","port":587}');
   });
 
   test('the override of a hidden pillar is hidden, and its new secret leaves the page only when it is saved', async () => {
@@ -226,35 +227,35 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     const preview = tab.page.waitForRequest('**/explain/preview');
     await field().fill('password: !secret hunter-new');
     assert.doesNotMatch((await preview).postData() ?? '', /hunter/u);
-    await shown(/password: .* → !secret/u);
+    await waitForResult(/password: .* → !secret/u);
     await tab.page.getByLabel('Hidden').uncheck();
-    await shown('It is no longer hidden');
+    await waitForResult('It is no longer hidden');
     await tab.page.getByLabel('Hidden').check();
     await save();
-    assert.equal((await keyOf('shared'))?.hidden, true);
+    assert.equal((await fetchKey('shared'))?.hidden, true);
 
     await postOutline(SHOPS, 'shared-pin', { '!secret': 'old' }, true);
     await open('shared-pin', 'Set here for shop-1.example');
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await field().fill('new');
     await save();
-    assert.equal((await keyOf('shared-pin'))?.hidden, true);
-    assert.equal(await revealed('shared-pin'), 'new');
+    assert.equal((await fetchKey('shared-pin'))?.hidden, true);
+    assert.equal(await reveal('shared-pin'), 'new');
   });
 
   test('a secret mapping or list cannot be hidden, and the form says so before the save', async () => {
-    await begin('vault');
+    await startNewPillar('vault');
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await tab.page.getByLabel('JSON', { exact: true }).check();
     await tab.page.getByLabel('Hidden').check();
     for (const json of ['[1]', 'null', '{"a": "b"}']) {
       await field().fill(json);
       await tab.sees('A hidden secret must be a single string, number or boolean');
-      assert.equal(await maySave(), false);
+      assert.equal(await canSave(), false);
     }
     await tab.page.getByLabel('Hidden').uncheck();
     await save();
-    assert.deepEqual(await revealed('vault'), { a: 'b' });
+    assert.deepEqual(await reveal('vault'), { a: 'b' });
   });
 
   test('where lists are appended, an override holds the new items, and says what it cannot remove', async () => {
@@ -266,31 +267,31 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.sees('users:names keeps what it inherits');
     await tab.sees('users:shell keeps what it inherits');
     await save();
-    assert.equal(await gets('users'), '{"names":["a","b","c"],"shell":"sh"}');
+    assert.equal(await fetchValue('users'), '{"names":["a","b","c"],"shell":"sh"}');
     await open('ports', 'Set here for shop-1.example');
     await field().fill('[https, http]');
     await tab.sees('ports keeps its order, and new items come last');
     await field().fill('[http, https]');
-    await shown('https');
+    await waitForResult('https');
     await save();
-    assert.equal(await gets('ports'), '["http","https"]');
+    assert.equal(await fetchValue('ports'), '["http","https"]');
   });
 
   test('an override keeps the other merged names, and warns if only its merge setting was saved', async () => {
-    const merged = () => gets('colonnade_merge');
-    const before = await merged();
+    const fetchMergeOptions = () => fetchValue('colonnade_merge');
+    const before = await fetchMergeOptions();
     const override = async () => {
       await open('db', 'Set here for shop-1.example');
       await field().fill('host: db-2\nport: 1');
-      await shown('port');
+      await waitForResult('port');
     };
     await override();
     await save();
     assert.match(before, /"app":"deep"/u);
-    assert.equal(await merged(), before.replace(/\}$/u, ',"db":"deep"}'));
+    assert.equal(await fetchMergeOptions(), before.replace(/\}$/u, ',"db":"deep"}'));
     await tab.button('Undo').click();
     await tab.sees('Undone');
-    assert.equal(await merged(), before);
+    assert.equal(await fetchMergeOptions(), before);
 
     await override();
     await tab.page.route('**/pillars', (route) => route.abort());
@@ -304,12 +305,12 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await open('ntp');
     await field().fill('password: !secret hunter-text');
     await tab.sees('the secret after !secret stays readable');
-    assert.deepEqual([await maySave(), await tab.button('Preview').isEnabled()], [false, false]);
+    assert.deepEqual([await canSave(), await tab.button('Preview').isEnabled()], [false, false]);
     await tab.page.getByLabel('Save it as readable text').check();
-    assert.ok(await maySave());
+    assert.ok(await canSave());
     await tab.button('Discard draft').click();
 
-    await begin('login');
+    await startNewPillar('login');
     await field().fill('user: anna');
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await field().fill('hunter-masked');
@@ -317,13 +318,13 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     assert.equal(await editorText(tab.page), 'user: anna');
     await tab.page.getByLabel('Secret', { exact: true }).check();
     await save();
-    assert.deepEqual(await revealed('login'), { user: 'anna' });
+    assert.deepEqual(await reveal('login'), { user: 'anna' });
   });
 
   test('when a pillar is sealed, its draft stays in memory and is not saved over the secret', async () => {
     const [mine, theirs] = [await write.pillar(SHOPS, 'mine', 'a'), await write.pillar(SHOPS, 'theirs', 'a')];
-    await leave('mine', 'b');
-    await leave('theirs', 'b');
+    await leaveDraft('mine', 'b');
+    await leaveDraft('theirs', 'b');
     await tab.go(`pillars/${mine.pid}`);
     await tab.button('Seal').click();
     await tab.page
@@ -365,28 +366,31 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
       }
     }
     await tab.button('Keep both').click();
-    await closed();
-    assert.equal(await gets('sites'), JSON.stringify({ ...theirs, site1: { ...SITES.site1, listen: 4430 } }));
+    await waitUntilClosed();
+    assert.equal(
+      await fetchValue('sites'),
+      JSON.stringify({ ...theirs, site1: { ...SITES.site1, listen: 4430 } }),
+    );
   });
 
   test('where both changed a field, mine wins, and their other fields stay unless I drop them', async () => {
     const { pid } = await write.pillar(SHOPS, 'nginx', fromPlain({ workers: 1, keepalive_s: 1 }));
-    const clash = async (mine: string, theirs: object) => {
+    const causeConflict = async (mine: string, theirs: object) => {
       await open('nginx');
       await field().fill(mine);
       await write.update(pid, fromPlain(theirs));
       await tab.button(/^Save for/u).click();
       await tab.sees('You both changed nginx:workers.');
     };
-    await clash('workers: 2\nkeepalive_s: 1', { workers: 3, keepalive_s: 3 });
+    await causeConflict('workers: 2\nkeepalive_s: 1', { workers: 3, keepalive_s: 3 });
     await tab.button('Keep their other changes').click();
-    await closed();
-    assert.equal(await gets('nginx'), '{"workers":2,"keepalive_s":3}');
-    await clash('workers: 4\nkeepalive_s: 3', { workers: 5, keepalive_s: 5 });
+    await waitUntilClosed();
+    assert.equal(await fetchValue('nginx'), '{"workers":2,"keepalive_s":3}');
+    await causeConflict('workers: 4\nkeepalive_s: 3', { workers: 5, keepalive_s: 5 });
     await tab.page.getByLabel('Drop their change').check();
     await tab.button('Overwrite with mine').click();
-    await closed();
-    assert.equal(await gets('nginx'), '{"workers":4,"keepalive_s":3}');
+    await waitUntilClosed();
+    assert.equal(await fetchValue('nginx'), '{"workers":4,"keepalive_s":3}');
   });
 
   test('a mapping that the other user deleted is named, even if none of their change can be kept', async () => {
@@ -397,13 +401,13 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button(/^Save for/u).click();
     await tab.sees('They deleted cache:disk. Saving restores everything that your draft has there.');
     await tab.button('Overwrite with mine').click();
-    await closed();
-    assert.equal(await gets('cache'), '{"disk":{"size":2,"ttl":1},"on":true}');
+    await waitUntilClosed();
+    assert.equal(await fetchValue('cache'), '{"disk":{"size":2,"ttl":1},"on":true}');
   });
 
-  const relocate = async (pid: string, how: 'move' | 'rename', body: ValueObject) => {
-    const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
-    await world.api.call('POST', `/pillars/${pid}/${how}`, body, { 'if-match': etag });
+  const relocate = async (pid: string, action: 'move' | 'rename', body: ValueObject) => {
+    const etag = String((await callApi('GET', `/pillars/${pid}`)).etag);
+    await world.api.call('POST', `/pillars/${pid}/${action}`, body, { 'if-match': etag });
   };
 
   test('a move or a rename is reported before the save is applied to the changed pillar', async () => {
@@ -420,13 +424,13 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await tab.button('Save pool for base').click();
     await tab.sees('moved from shops to base and renamed from pool to pools. Its value changed too.');
     await tab.button('Keep both').click();
-    await closed();
-    assert.equal(await gets('pools', 'other.example'), '{"min":0,"max":2}');
+    await waitUntilClosed();
+    assert.equal(await fetchValue('pools', 'other.example'), '{"min":0,"max":2}');
   });
 
   const replaceField = async (name: string) => {
     await postOutline(SHOPS, name, { password: { '!secret': 'old' } });
-    const pid = String(await pidOf(name));
+    const pid = String(await fetchPid(name));
     await tab.go(`pillars/${pid}`);
     await tab.button(/^Replace/u).click();
     await field().fill('new');
@@ -437,10 +441,10 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await relocate(await replaceField('ldap'), 'move', ROOT);
     await tab.button(/^Save for/u).click();
     await tab.sees('was moved from shops to base');
-    assert.deepEqual(await revealed('ldap'), { password: 'old' });
+    assert.deepEqual(await reveal('ldap'), { password: 'old' });
     await tab.button('Save ldap:password for base').click();
-    await closed();
-    assert.deepEqual(await revealed('ldap'), { password: 'new' });
+    await waitUntilClosed();
+    assert.deepEqual(await reveal('ldap'), { password: 'new' });
   });
 
   test('the draft of a deleted pillar is kept, and is saved once the pillar is restored', async () => {
@@ -450,7 +454,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await write.remove(pid);
     await tab.button(/^Save for/u).click();
     await tab.sees(/deleted this pillar .*Your draft is kept/u);
-    assert.equal(await maySave(), false);
+    assert.equal(await canSave(), false);
     assert.deepEqual(await findFlaws(tab.page), []);
     await press('Escape');
     await resume('banner for shops');
@@ -461,7 +465,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     await resume('banner for shops');
     await tab.sees('with the same value that you started from');
     await save();
-    assert.equal(await gets('banner'), '"mine"');
+    assert.equal(await fetchValue('banner'), '"mine"');
   });
 
   test('"Replace" and "Save all" report that the pillar is gone, and keep the draft', async () => {
@@ -475,10 +479,10 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     const { pid } = await write.pillar(SHOPS, 'footer', 'old');
     await open('footer');
     await field().fill('mine');
-    const previewed = tab.page.waitForResponse('**/explain/preview*');
+    const previewResponse = tab.page.waitForResponse('**/explain/preview*');
     await tab.button('Preview').click();
-    await previewed;
-    const etag = String((await ask('GET', `/pillars/${pid}`)).etag);
+    await previewResponse;
+    const etag = String((await callApi('GET', `/pillars/${pid}`)).etag);
     await world.api.call('POST', `/pillars/${pid}/purge`, undefined, { 'if-match': etag });
     await tab.button('Save all').click();
     await tab.sees('footer is gone. Open its draft');
@@ -508,7 +512,7 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
       ['.toast', '.tray'].map((part) => tab.page.locator(part).boundingBox()),
     );
     assert.ok(toast && tray && toast.y + toast.height <= tray.y, 'the message covers the tray');
-    assert.match(orderedText(await ask('GET', `/pillars/${pids.get('ntp')}/versions`)), /Both at once/u);
+    assert.match(orderedText(await callApi('GET', `/pillars/${pids.get('ntp')}/versions`)), /Both at once/u);
     await tab.button('Discard').click();
   });
 
@@ -522,8 +526,8 @@ describe("the console's editor", { skip: withoutBrowser, timeout: 600_000 }, () 
     };
     await tab.signIn(first.token, SHOP);
     await settle(page);
-    await leave('key', 'hunter-whole');
-    await leave('db', 'password: [!secret hunter-unparsed');
+    await leaveDraft('key', 'hunter-whole');
+    await leaveDraft('db', 'password: [!secret hunter-unparsed');
     await open('app', 'Change for shops');
     await field().fill('password: hunter-over');
     await press('Escape');

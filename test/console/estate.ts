@@ -30,7 +30,7 @@ const TECHNIQUE = { instances: 'one', path: 'banner', files: { 'init.sls': '0'.r
 const NGINX = { workers: 16, timeout_s: 30, upstreams: ['10.4.0.11:8443', '10.4.0.12:8443'] };
 
 /** Each row has the age in hours, the user, the scope and the values written. */
-const STORY: [number, string, string, Record<string, unknown>][] = [
+const HISTORY: [number, string, string, Record<string, unknown>][] = [
   [
     4000,
     'platform',
@@ -123,13 +123,13 @@ export async function fillStory(world: TestStack): Promise<Map<string, string>> 
   for (const [id, parent] of Object.entries(PARENTS)) await writeEstate(world.api).collection(id, parent);
   // The API cannot backdate changes, so write to the store directly.
   await using store = await openSqliteStore({ path: world.stack.storePath });
-  await writeAll(store, 24, (n) =>
-    putMinion(`shop-${n + 1}.example`, n < 3 ? ['canary', 'shops'] : ['shops']),
+  await writeAll(store, 24, (index) =>
+    putMinion(`shop-${index + 1}.example`, index < 3 ? ['canary', 'shops'] : ['shops']),
   );
   await writeAll(store, 1, () => putMinion('desk-1.example', ['offices']));
   const sealed = await sealSecret(world, store);
   const pids = new Map<string, string>();
-  for (const [hours, by, scope, values] of STORY) {
+  for (const [hours, by, scope, values] of HISTORY) {
     const mutations = await Array.fromAsync(
       Object.entries(values),
       async ([name, plain]): Promise<Mutation> => {
@@ -140,7 +140,7 @@ export async function fillStory(world: TestStack): Promise<Map<string, string>> 
         const before = await store.getPillar(pid);
         if (before !== undefined)
           return { kind: 'pillar.update', pid, expectTick: before.tick, value, isSecret };
-        return { kind: 'pillar.create', record: { pid, ...targetOf(scope), name, value, isSecret } };
+        return { kind: 'pillar.create', record: { pid, ...toTarget(scope), name, value, isSecret } };
       },
     );
     await store.write({ mutations, events: [], by, atMs: Math.round(Date.now() - hours * HOUR_MS) });
@@ -151,24 +151,27 @@ export async function fillStory(world: TestStack): Promise<Map<string, string>> 
 /** Adds 50,000 minions to the collection `fleet`, and a minion with six scopes and 3,000 keys. Every third key overrides another. */
 export async function fillFleet({ stack }: TestStack): Promise<void> {
   await using store = await openSqliteStore({ path: stack.storePath });
-  const create = (scope: string, n: number): Mutation => {
-    const [name, value] = [`value_${String(n).padStart(4, '0')}`, fromPlain({ port: n, host: 'a.example' })];
+  const create = (scope: string, index: number): Mutation => {
+    const [name, value] = [
+      `value_${String(index).padStart(4, '0')}`,
+      fromPlain({ port: index, host: 'a.example' }),
+    ];
     return {
       kind: 'pillar.create',
-      record: { pid: randomUUID(), ...targetOf(scope), name, value, isSecret: false },
+      record: { pid: randomUUID(), ...toTarget(scope), name, value, isSecret: false },
     };
   };
-  await writeAll(store, 50_000, (n) => putMinion(`node-${n}.example`, ['fleet']));
+  await writeAll(store, 50_000, (index) => putMinion(`node-${index}.example`, ['fleet']));
   await writeAll(store, 1, () => putMinion('big.example', ['canary', 'databases', 'shops']));
-  await writeAll(store, 3000, (n) => create('big.example', n));
-  await writeAll(store, 1000, (n) => create('databases', 3 * n));
+  await writeAll(store, 3000, (index) => create('big.example', index));
+  await writeAll(store, 1000, (index) => create('databases', 3 * index));
 }
 
 /** Adds a minion whose master serves generations, and a value of `motd` that the hook GATE refuses. */
 export async function holdBackValue(world: TestStack): Promise<void> {
   const write = writeEstate(world.api);
   const minion = { master: 'salt-west', minion_id: 'vault-1.example' };
-  const until = (pattern: RegExp) =>
+  const waitForGeneration = (pattern: RegExp) =>
     waitFor(
       `a generation like ${pattern}`,
       async () => {
@@ -179,10 +182,10 @@ export async function holdBackValue(world: TestStack): Promise<void> {
     );
   await world.api.call('POST', '/masters', { id: minion.master, serve: 'generation' });
   await write.minion(minion.master, minion.minion_id, []);
-  await until(/"waiting":\[\]/u);
+  await waitForGeneration(/"waiting":\[\]/u);
   await writeHook(world, 'echo "change freeze until Monday" >&2; exit 1', GATE);
   await write.pillar({ tgt_type: 'minion', ...minion }, 'motd', 'Closed for repairs');
-  await until(/"reason"/u);
+  await waitForGeneration(/"reason"/u);
 }
 
 export async function addUser({ api, stack }: TestStack, request: object) {
@@ -216,7 +219,7 @@ async function sealSecret({ api }: TestStack, store: EstateStore): Promise<Value
   return pillar?.value ?? null;
 }
 
-function targetOf(scope: string) {
+function toTarget(scope: string) {
   if (scope === 'base') return rootTarget;
   return scope in PARENTS ? collectionTarget(scope, BOOTSTRAP_SUB) : minionTarget(scope, MASTER);
 }
@@ -229,9 +232,15 @@ function putMinion(id: string, collections: string[]): Mutation {
   };
 }
 
-async function writeAll(store: EstateStore, count: number, make: (n: number) => Mutation): Promise<void> {
+async function writeAll(
+  store: EstateStore,
+  count: number,
+  buildMutation: (index: number) => Mutation,
+): Promise<void> {
   for (let from = 0; from < count; from += BATCH) {
-    const mutations = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) => make(from + i));
+    const mutations = Array.from({ length: Math.min(BATCH, count - from) }, (_, i) =>
+      buildMutation(from + i),
+    );
     await store.write({ mutations, events: [], by: 'platform', atMs: Date.now() - 5000 * HOUR_MS });
   }
 }

@@ -24,17 +24,22 @@ const RULE: CollectionRule = {
 };
 
 /** Treats every condition as if the user had typed it. */
-function typed(draft: RuleDraft): RuleDraft {
-  return 'join' in draft ? { ...draft, parts: draft.parts.map(typed) } : { ...draft, stored: undefined };
+function markAsTyped(draft: RuleDraft): RuleDraft {
+  return 'join' in draft
+    ? { ...draft, parts: draft.parts.map(markAsTyped) }
+    : { ...draft, stored: undefined };
 }
 
 function read(...conditions: Partial<ConditionDraft>[]) {
-  return readDraft({ join: 'all', parts: conditions.map((one) => ({ ...NEW_CONDITION, ...one })) });
+  return readDraft({
+    join: 'all',
+    parts: conditions.map((condition) => ({ ...NEW_CONDITION, ...condition })),
+  });
 }
 
 test('the rule form keeps the type of each value', () => {
   const draft = toDraft(RULE);
-  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(typed) }), { rule: RULE });
+  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(markAsTyped) }), { rule: RULE });
 });
 
 test('an unedited condition is left unchanged', () => {
@@ -69,7 +74,7 @@ test('negations and comparisons survive the form', () => {
   const small = { field: 'properties.cpus', op: 'le', value: 2n } as const;
   const rule: CollectionRule = { all: [{ not: { any: [old, small] } }, { not: old }] };
   const draft = toDraft(rule);
-  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(typed) }), { rule });
+  assert.deepEqual(readDraft({ ...draft, parts: draft.parts.map(markAsTyped) }), { rule });
   assert.equal(describeRule({ not: old }), 'not (os.version is below 22.10)');
   assert.match(read({ op: 'ge', text: 'new' }).fault ?? '', /an integer or a version/u);
 });

@@ -9,30 +9,30 @@ import { keyboardOf } from './keyboard.ts';
 
 // Each test continues from the state that the previous one left.
 describe('collections, memberships and tokens in the console', { skip: withoutBrowser }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let world: TestStack;
   let tab: Tab;
-  const refused: string[] = [];
+  const refusedUrls: string[] = [];
 
   before(async () => {
-    world = owned.use(await stackForTests());
+    world = resources.use(await stackForTests());
     await fillTree(world);
-    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
-    tab.page.on('response', (response) => response.status() === 403 && refused.push(response.url()));
+    tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
+    tab.page.on('response', (response) => response.status() === 403 && refusedUrls.push(response.url()));
     await tab.signIn(world.stack.secrets.adminToken, 'collections');
     await settle(tab.page);
   });
-  afterEach(() => assert.deepEqual([...tab.faults.splice(0), ...refused.splice(0)], []));
-  after(() => owned.disposeAsync());
+  afterEach(() => assert.deepEqual([...tab.faults.splice(0), ...refusedUrls.splice(0)], []));
+  after(() => resources.disposeAsync());
 
   const get = (url: string) => ask(world, 'GET', url);
-  const statusOf = async (url: string) => (await world.api.send('GET', url)).status;
+  const fetchStatus = async (url: string) => (await world.api.send('GET', url)).status;
   const minion = (id: string) => `/masters/${MASTER}/minions/${encodeURIComponent(id)}`;
-  const collectionsOf = async (id: string) => (await get(minion(id))).collections;
+  const fetchCollections = async (id: string) => (await get(minion(id))).collections;
   const { activate, enter, field, focused, press, tabTo, type } = keyboardOf(() => tab);
-  const effects = (title: RegExp) =>
+  const readEffects = (title: RegExp) =>
     tab.page.getByRole('list', { name: title }).locator('li').allTextContents();
-  const hasNoFlaws = async () => assert.deepEqual(await findFlaws(tab.page), []);
+  const assertAccessible = async () => assert.deepEqual(await findFlaws(tab.page), []);
 
   async function undo(): Promise<void> {
     await tab.button('Undo').click();
@@ -49,7 +49,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Control+a');
     await type('blog');
     await enter('Display name (optional)', 'Blogs');
-    await hasNoFlaws();
+    await assertAccessible();
     await press('Enter');
     await tab.sees('No pillars here');
     await focused(tab.button('New collection')).waitFor();
@@ -60,16 +60,16 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await type('DB-1');
     await press('Enter');
     await tab.sees('Gains 2 pillars');
-    assert.deepEqual(await effects(/^Gains/u), ['app_port443', 'timezoneEurope/Berlin']);
-    assert.deepEqual(await effects(/^Gets a different/u), ['motddb→web', 'password••••••••→••••••••']);
+    assert.deepEqual(await readEffects(/^Gains/u), ['app_port443', 'timezoneEurope/Berlin']);
+    assert.deepEqual(await readEffects(/^Gets a different/u), ['motddb→web', 'password••••••••→••••••••']);
     assert.ok(!(await tab.page.content()).includes(PASSWORD));
-    assert.deepEqual(await collectionsOf('db-1'), ['db']);
-    await hasNoFlaws();
+    assert.deepEqual(await fetchCollections('db-1'), ['db']);
+    await assertAccessible();
     await enter('Reason (optional)', 'Größer');
     await press('Enter');
     await tab.row('db-1').waitFor();
     await focused(tab.button('Add a minion')).waitFor();
-    assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog']);
+    assert.deepEqual(await fetchCollections('db-1'), ['db', 'blog']);
     assert.match(JSON.stringify(await get(`${minion('db-1')}/history`)), /"reason":"Größer"/u);
   });
 
@@ -90,9 +90,9 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees('Loses 2 pillars');
     await activate('Remove');
     await tab.sees('db-1 was removed from blog');
-    assert.deepEqual(await collectionsOf('db-1'), ['db']);
+    assert.deepEqual(await fetchCollections('db-1'), ['db']);
     await undo();
-    assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog']);
+    assert.deepEqual(await fetchCollections('db-1'), ['db', 'blog']);
   });
 
   test("reordering a minion's collections keeps a concurrent change", async () => {
@@ -101,25 +101,25 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Move db down');
     await focused(tab.button('Move db down')).waitFor();
     await tab.sees('Gets a different value for 1 pillar');
-    assert.deepEqual(await effects(/^Gets a different/u), ['motdweb→db']);
-    await hasNoFlaws();
+    assert.deepEqual(await readEffects(/^Gets a different/u), ['motdweb→db']);
+    await assertAccessible();
     await writeEstate(world.api).minion(MASTER, 'db-1', ['db', 'blog', 'europe']);
     await activate('Save');
     await tab.sees('someone else changed the minion db-1 in the meantime');
-    assert.deepEqual(await collectionsOf('db-1'), ['db', 'blog', 'europe']);
+    assert.deepEqual(await fetchCollections('db-1'), ['db', 'blog', 'europe']);
     await tab.button('Remove europe').waitFor();
     await activate('Remove blog');
     await tab.sees('Loses 1 pillar');
     await activate('Save');
     await tab.sees('The collections of db-1 were saved');
-    assert.deepEqual(await collectionsOf('db-1'), ['db', 'europe']);
+    assert.deepEqual(await fetchCollections('db-1'), ['db', 'europe']);
   });
 
   test("a move keeps another user's new name, Undo reverses it, and an empty collection is deleted", async () => {
     await tab.go('collections/blog');
     await activate('Rename or move…');
-    const places = await field('Below').locator('option').allTextContents();
-    assert.deepEqual(places, ['base (the top)', 'db', 'debian', 'europe', 'web', 'web-shop']);
+    const parentOptions = await field('Below').locator('option').allTextContents();
+    assert.deepEqual(parentOptions, ['base (the top)', 'db', 'debian', 'europe', 'web', 'web-shop']);
     await field('Below').selectOption('db');
     await tab.sees('no longer get the pillars of europe, web');
     await ask(world, 'PATCH', '/collections/blog', { name: 'Theirs' }, { 'if-match': '*' });
@@ -136,12 +136,12 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Delete…');
     await activate('Delete');
     await focused(tab.page.getByRole('listbox', { name: 'Collections' })).waitFor();
-    assert.equal(await statusOf('/collections/blog'), 404);
+    assert.equal(await fetchStatus('/collections/blog'), 404);
     assert.match(tab.page.url(), /collections\/web$/u);
   });
 
   test('a rule shows who would join and leave before it is saved', async () => {
-    const members = async () =>
+    const fetchMembers = async () =>
       ((await get('/minions?collection=debian')).items as { id: string }[]).map(({ id }) => id);
     await tab.go('collections/debian');
     await activate('Membership rule…');
@@ -151,10 +151,10 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees('Warning: the rule of debian tests os.service_pack, but no inventory has this field');
     await field('Field').selectOption('os.name');
     await tab.sees(`Saving adds 2 minions: ${MASTER}/db-2, ${MASTER}/web-1`);
-    assert.deepEqual(await members(), []);
+    assert.deepEqual(await fetchMembers(), []);
     await activate('Save');
     await tab.sees('Members by rule: os.name matches Deb*');
-    assert.deepEqual(await members(), ['db-2', 'web-1']);
+    assert.deepEqual(await fetchMembers(), ['db-2', 'web-1']);
 
     await activate('Membership rule…');
     await field('Pattern').fill('Alma*');
@@ -164,14 +164,14 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await focused(field('Which conditions must hold')).waitFor();
     await enter('Pattern', 'web-*');
     await tab.sees(`Saving removes 1 minion: ${MASTER}/db-2`);
-    await hasNoFlaws();
+    await assertAccessible();
     await activate('Remove all conditions');
     await tab.sees('Saving removes 2 minions');
     await activate('Remove the rule');
     await tab.sees('The rule for debian was removed');
-    assert.deepEqual(await members(), []);
+    assert.deepEqual(await fetchMembers(), []);
     await undo();
-    assert.deepEqual(await members(), ['db-2', 'web-1']);
+    assert.deepEqual(await fetchMembers(), ['db-2', 'web-1']);
   });
 
   test('a minion that matches a rule loses nothing when its explicit membership is removed', async () => {
@@ -197,9 +197,9 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await type('db');
     await press('Enter');
     await tab.sees('Gains 5 pillars');
-    assert.ok((await effects(/^Gains/u)).includes('apt_mirrordeb.example'));
-    assert.equal(await statusOf(minion('new-1')), 404);
-    await hasNoFlaws();
+    assert.ok((await readEffects(/^Gains/u)).includes('apt_mirrordeb.example'));
+    assert.equal(await fetchStatus(minion('new-1')), 404);
+    await assertAccessible();
     await activate('Accept');
     await tab.button('Pending 2').waitFor();
     const { collections, rule_collections } = await get(minion('new-1'));
@@ -211,7 +211,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await activate('Refuse…');
     await activate('Refuse');
     await tab.sees(`${ODD.shown} was refused`);
-    assert.equal(await statusOf(`${minion(ODD.name)}/inventory`), 404);
+    assert.equal(await fetchStatus(`${minion(ODD.name)}/inventory`), 404);
 
     await ask(world, 'POST', '/inventories', { master: MASTER, minion_id: 'raced' });
     await tab.go('minions?show=pending');
@@ -220,7 +220,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await writeEstate(world.api).minion(MASTER, 'raced', []);
     await activate('Refuse');
     await tab.sees('someone else has already accepted raced');
-    assert.equal(await statusOf(`${minion('raced')}/inventory`), 200);
+    assert.equal(await fetchStatus(`${minion('raced')}/inventory`), 200);
 
     await tab.go('minions?show=pending');
     await activate('Register a minion…');
@@ -230,14 +230,17 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await field('Minion ID').fill('db-3');
     await activate('Register');
     await tab.sees(`db-3 was registered on ${MASTER}`);
-    assert.deepEqual([await collectionsOf('db-3'), await collectionsOf('db-1')], [[], ['db', 'europe']]);
+    assert.deepEqual(
+      [await fetchCollections('db-3'), await fetchCollections('db-1')],
+      [[], ['db', 'europe']],
+    );
   });
 
   test('a reference that would break is named, and a long list is collapsed', async () => {
     const write = writeEstate(world.api);
     const target = { tgt_type: 'collection', collection_id: 'proxies' };
     await write.collection('proxies');
-    for (let n = 1; n <= 9; n++) await write.pillar(target, `site_${n}`, 'on');
+    for (let i = 1; i <= 9; i++) await write.pillar(target, `site_${i}`, 'on');
     await ask(world, 'POST', '/pillars', { ...target, name: 'upstream', outline: { '!ref': 'app_port' } });
     await tab.go('collections/proxies');
     await activate('Add a minion');
@@ -246,7 +249,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.sees('The minion would get no pillar. Broken references: upstream');
     await activate('Show 2 more');
     await tab.button('Show fewer').waitFor();
-    assert.equal((await effects(/^Gains/u)).length, 10);
+    assert.equal((await readEffects(/^Gains/u)).length, 10);
     await press('Escape');
   });
 
@@ -303,8 +306,8 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await type('db-2');
     await press('Enter');
     await tab.sees('Gets a different value for 1 pillar');
-    assert.match((await effects(/^Gets a different/u)).join(), /^outer/u);
-    assert.deepEqual(await effects(/^Gains/u), []);
+    assert.match((await readEffects(/^Gets a different/u)).join(), /^outer/u);
+    assert.deepEqual(await readEffects(/^Gains/u), []);
     await press('Escape');
   });
 
@@ -335,7 +338,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await enter('Only these collections', 'web, later');
     await tab.sees('No such collection yet: later');
     await enter('Only names that begin with', 'app_');
-    await hasNoFlaws();
+    await assertAccessible();
     await press('Enter');
     await focused(tab.button('Copy the token')).waitFor();
     await press('Enter');
@@ -343,13 +346,13 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     const token = await page.evaluate<string>('navigator.clipboard.readText()');
     const api = createApiClient(world.stack.api.url, token);
     assert.equal((await api.send('GET', '/whoami')).status, 200);
-    const listed = (await get('/tokens')).items as Record<string, string>[];
+    const tokens = (await get('/tokens')).items as Record<string, string>[];
     const {
       roles,
       scoped_roles,
       created_at = '',
       expires_at = '',
-    } = listed.find(({ sub }) => sub === 'deploy') ?? {};
+    } = tokens.find(({ sub }) => sub === 'deploy') ?? {};
     assert.deepEqual(
       [roles, scoped_roles, (Date.parse(expires_at) - Date.parse(created_at)) / 86_400_000],
       [['viewer'], [{ role: 'editor', collections: ['web', 'later'], name_prefixes: ['app_'] }], 30],
@@ -358,7 +361,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await tab.row('deploy').waitFor();
     const stored = await page.evaluate('JSON.stringify([localStorage, sessionStorage])');
     assert.ok(![await page.content(), stored, ...tab.addresses].join().includes(token));
-    await hasNoFlaws();
+    await assertAccessible();
     await tab.row('deploy').click();
     await activate('Delete…');
     await activate('Delete');
@@ -367,25 +370,25 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
   });
 
   /** Signs in with other roles, and opens a screen. */
-  async function become(sub: string, roles: object, screen: string): Promise<void> {
+  async function signInAs(sub: string, roles: object, screen: string): Promise<void> {
     await tab.signIn((await addUser(world, { sub, ...roles })).token, screen);
   }
-  async function buttons(screen: string, text: string): Promise<string[]> {
+  async function listButtons(screen: string, text: string): Promise<string[]> {
     await tab.go(screen);
     await tab.sees(text);
     await settle(tab.page);
     return await tab.page.locator('main button:not(.chip)').allTextContents();
   }
-  const scoped = (...scopes: object[]) => ({
-    scoped_roles: scopes.map((one) => ({ role: 'editor', ...one })),
+  const buildScopedRoles = (...scopes: object[]) => ({
+    scoped_roles: scopes.map((scope) => ({ role: 'editor', ...scope })),
   });
 
   test('an editor of one collection starts there, is told what the role lacks, and never has a request refused', async () => {
-    await become('web-team', scoped({ collections: ['web'] }), 'collections');
+    await signInAs('web-team', buildScopedRoles({ collections: ['web'] }), 'collections');
     await tab.row('app_port').waitFor();
     assert.deepEqual(await tab.page.locator('.branch > span').allTextContents(), ['web', 'web-shop']);
     assert.equal(await tab.page.getByRole('link', { name: 'Tokens' }).count(), 0);
-    assert.deepEqual(await buttons('collections/web-shop', 'Your role does not cover minions'), [
+    assert.deepEqual(await listButtons('collections/web-shop', 'Your role does not cover minions'), [
       'New…',
       'Rename or move…',
       'New pillar',
@@ -404,42 +407,46 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
     await press('Enter');
     await tab.sees('The collection web was renamed');
     assert.equal((await get('/collections/web')).name, 'Web');
-    for (const [screen, what] of Object.entries({
+    for (const [screen, subject] of Object.entries({
       'collections/db': 'db',
       tokens: 'tokens',
       minions: 'minions',
     })) {
       await tab.go(screen);
-      await tab.sees(`Your role does not cover ${what}`);
+      await tab.sees(`Your role does not cover ${subject}`);
     }
   });
 
   test('other narrow roles get only the buttons that they may use', async () => {
-    await become('reader', { roles: ['viewer'] }, 'minions');
+    await signInAs('reader', { roles: ['viewer'] }, 'minions');
     await tab.row('db-1').waitFor();
-    assert.deepEqual(await buttons('collections/web-shop', 'web-1'), []);
-    assert.deepEqual(await buttons('minions?show=pending', 'new-2'), []);
+    assert.deepEqual(await listButtons('collections/web-shop', 'web-1'), []);
+    assert.deepEqual(await listButtons('minions?show=pending', 'new-2'), []);
     await tab.row('new-2').click();
     assert.deepEqual(await tab.page.locator('dialog button').allTextContents(), ['Close']);
     await tab.go('');
     await tab.sees("Your role does not cover other users' tokens");
 
-    await become('apps', scoped({ name_prefixes: ['app_'] }), 'collections');
+    await signInAs('apps', buildScopedRoles({ name_prefixes: ['app_'] }), 'collections');
     await tab.sees('Your role does not cover all pillars here');
-    assert.deepEqual(await buttons('collections/web', 'app_port'), ['New pillar']);
+    assert.deepEqual(await listButtons('collections/web', 'app_port'), ['New pillar']);
 
-    await become('hosts', scoped({ tgt_types: ['minion'] }), 'collections');
+    await signInAs('hosts', buildScopedRoles({ tgt_types: ['minion'] }), 'collections');
     await tab.sees('Your role does not cover collections');
-    assert.deepEqual(await buttons('minions', 'db-1'), ['Register a minion…']);
+    assert.deepEqual(await listButtons('minions', 'db-1'), ['Register a minion…']);
 
-    await become('placer', scoped({ tgt_types: ['minion'] }, { collections: ['db'] }), 'collections');
+    await signInAs(
+      'placer',
+      buildScopedRoles({ tgt_types: ['minion'] }, { collections: ['db'] }),
+      'collections',
+    );
     await activate('Add a minion');
     await type('web-1');
     await press('Enter');
     await tab.sees('Your role does not let you see what this minion gains');
     await activate('Add');
     await tab.sees('web-1 was added to db');
-    assert.deepEqual(await collectionsOf('web-1'), ['web-shop', 'db']);
+    assert.deepEqual(await fetchCollections('web-1'), ['web-shop', 'db']);
     await tab.button('Delete…').click();
     await tab.sees('It still has members');
     await press('Escape');
@@ -447,7 +454,7 @@ describe('collections, memberships and tokens in the console', { skip: withoutBr
 
   test('a protection holds a change to a collection as a proposal', async () => {
     await addUser(world, { sub: 'lead', roles: ['viewer'] });
-    await become('author', { roles: ['editor'] }, 'collections/web-shop');
+    await signInAs('author', { roles: ['editor'] }, 'collections/web-shop');
     await ask(world, 'PUT', '/review', { enabled: true });
     await ask(
       world,

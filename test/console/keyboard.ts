@@ -2,33 +2,34 @@ import assert from 'node:assert/strict';
 import type { Locator } from 'playwright-core';
 import type { Tab } from './browser.ts';
 
-const MOST_TABS = 80;
+const MAX_TAB_PRESSES = 80;
 
 /** Helpers that operate the console with the keyboard alone. */
-export function keyboardOf(tab: () => Tab) {
-  const focused = (target: Locator) => target.and(tab().page.locator(':focus'));
-  const field = (label: string) => tab().page.getByRole('dialog').getByLabel(label, { exact: true }).last();
+export function keyboardOf(getTab: () => Tab) {
+  const focused = (target: Locator) => target.and(getTab().page.locator(':focus'));
+  const field = (label: string) =>
+    getTab().page.getByRole('dialog').getByLabel(label, { exact: true }).last();
   async function tabTo(target: Locator): Promise<void> {
-    await target.and(tab().page.locator(':not(:disabled)')).waitFor();
+    await target.and(getTab().page.locator(':not(:disabled)')).waitFor();
     for (let presses = 0; (await focused(target).count()) === 0; presses++) {
-      assert.ok(presses < MOST_TABS, `Tab does not reach ${target}`);
-      await tab().page.keyboard.press('Tab');
+      assert.ok(presses < MAX_TAB_PRESSES, `Tab does not reach ${target}`);
+      await getTab().page.keyboard.press('Tab');
     }
   }
   return {
     focused,
     field,
     tabTo,
-    press: (key: string) => tab().page.keyboard.press(key),
-    type: (text: string) => tab().page.keyboard.insertText(text),
+    press: (key: string) => getTab().page.keyboard.press(key),
+    type: (text: string) => getTab().page.keyboard.insertText(text),
     async activate(name: string | RegExp): Promise<void> {
-      await tabTo(tab().button(name).last());
-      await tab().page.keyboard.press('Enter');
+      await tabTo(getTab().button(name).last());
+      await getTab().page.keyboard.press('Enter');
     },
     /** Types into a field of the open dialog. */
     async enter(label: string, text: string): Promise<void> {
       await tabTo(field(label));
-      await tab().page.keyboard.insertText(text);
+      await getTab().page.keyboard.insertText(text);
     },
   };
 }

@@ -4,16 +4,16 @@ import { indexLatest } from '../../packages/console/app/screens/minion/latest.ts
 
 const CHANGE = { clock: 10, name: 'workers', previous: { name: 'workers' } };
 
-const isLatestBeside = (...others: Parameters<typeof indexLatest>[0]) =>
+const isLatestAmong = (...others: Parameters<typeof indexLatest>[0]) =>
   indexLatest([CHANGE, ...others])(CHANGE, 'workers');
 
 test('a change is still the latest after earlier changes and changes to other names', () => {
-  assert.equal(isLatestBeside(), true);
-  assert.equal(isLatestBeside({ clock: 9, name: 'workers' }, { clock: 11, name: 'threads' }), true);
+  assert.equal(isLatestAmong(), true);
+  assert.equal(isLatestAmong({ clock: 9, name: 'workers' }, { clock: 11, name: 'threads' }), true);
 });
 
 test('a change is not the latest if its name changed at the same time or later, including by a rename', () => {
-  assert.equal(isLatestBeside({ clock: 10, name: 'workers' }), false);
-  assert.equal(isLatestBeside({ clock: 11, name: 'workers' }), false);
-  assert.equal(isLatestBeside({ clock: 11, name: 'threads', previous: { name: 'workers' } }), false);
+  assert.equal(isLatestAmong({ clock: 10, name: 'workers' }), false);
+  assert.equal(isLatestAmong({ clock: 11, name: 'workers' }), false);
+  assert.equal(isLatestAmong({ clock: 11, name: 'threads', previous: { name: 'workers' } }), false);
 });

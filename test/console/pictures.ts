@@ -11,14 +11,14 @@ import { startSystem } from './system-estate.ts';
 
 const LAPTOP = { width: 1366, height: 768 };
 const HIDDEN_PX = "document.querySelector('main').scrollHeight - document.querySelector('main').clientHeight";
-const LOOKS = [
+const VARIANTS = [
   ['light', 'light', LAPTOP],
   ['dark', 'dark', LAPTOP],
   ['phone', 'light', PHONE],
   ['phone-dark', 'dark', PHONE],
 ] as const;
 
-const [dir = path.join('.colonnade', 'pictures'), ...wanted] = process.argv.slice(2);
+const [dir = path.join('.colonnade', 'pictures'), ...selectedScenes] = process.argv.slice(2);
 
 await using system = await startSystem();
 const { world } = system;
@@ -31,7 +31,7 @@ const open = (screen: string, text: string | RegExp) => async () => {
   await tab.sees(text);
   await settle(page);
 };
-await take({ 'empty-overview': open('overview', 'Get started') });
+await takeScreenshots({ 'empty-overview': open('overview', 'Get started') });
 
 const pids = await fillStory(world);
 const scoped = await addUser(world, {
@@ -127,17 +127,17 @@ const scenes = {
   },
 };
 
-await take({
+await takeScreenshots({
   fresh: open('system', 'Not running'),
   'fresh-certificates': open('system/certificates', '--kubeconfig'),
 });
 await system.addTasks();
 const canRotate = !(await skipWithoutKube()) && !skipWithoutNodes();
 if (canRotate) await system.beginRotation();
-await take({
+await takeScreenshots({
   async system() {
     await open('system', canRotate ? 'rotation in progress' : 'Not running')();
-    for (let n = 0; n < 20; n++) await bridge.ask({ minionId: `edge-${n}.example`, pillarenv: 'auto' });
+    for (let i = 0; i < 20; i++) await bridge.ask({ minionId: `edge-${i}.example`, pillarenv: 'auto' });
     await page.locator('.from-masters.moving').waitFor();
     await tab.sees('Last pillar');
     await page.emulateMedia({ colorScheme: 'dark' });
@@ -154,19 +154,19 @@ const shop = await system.addDeadLetters(['order-1041', 'order-1042']);
 await shop.call('POST /events', { id: 'order-1043', type: 'order.payed' });
 await system.sendFromCluster([['admin', 'update', 'ingresstlses', 'common-tls']]);
 system.receiver.audit = 503;
-await take(scenes);
+await takeScreenshots(scenes);
 
-async function take(some: Record<string, () => Promise<unknown>>): Promise<void> {
-  for (const [name, show] of Object.entries(some)) {
-    if (wanted.length > 0 && !wanted.includes(name)) continue;
+async function takeScreenshots(sceneGroup: Record<string, () => Promise<unknown>>): Promise<void> {
+  for (const [name, show] of Object.entries(sceneGroup)) {
+    if (selectedScenes.length > 0 && !selectedScenes.includes(name)) continue;
     await show();
     await page.mouse.move(0, 0);
-    for (const [look, colorScheme, size] of LOOKS) {
+    for (const [variant, colorScheme, size] of VARIANTS) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize(size);
-      const hidden = await page.evaluate<number>(HIDDEN_PX);
-      await page.setViewportSize({ ...size, height: size.height + hidden });
-      await page.screenshot({ path: path.join(dir, `${name}-${look}.png`) });
+      const hiddenPx = await page.evaluate<number>(HIDDEN_PX);
+      await page.setViewportSize({ ...size, height: size.height + hiddenPx });
+      await page.screenshot({ path: path.join(dir, `${name}-${variant}.png`) });
     }
     await page.setViewportSize(DESKTOP);
     await page.keyboard.press('Escape');

@@ -10,32 +10,32 @@ import { addUser, MASTER } from './estate.ts';
 
 const ROOT = { tgt_type: 'root' };
 const SITES = { tgt_type: 'collection', collection_id: 'sites' };
-const WWW = `minions/${MASTER}/www-1`;
-const PATIENT = { limitMs: 45_000, everyMs: 100 };
+const WWW_SCREEN = `minions/${MASTER}/www-1`;
+const LONG_WAIT = { limitMs: 45_000, everyMs: 100 };
 /** A busy service can miss one health survey, and the console asks for the next one only after a minute. */
-const FEW_SURVEYS = { timeout: 200_000 };
+const SURVEY_WAIT = { timeout: 200_000 };
 
 type Row = Record<string, unknown>;
 
-const sitesWith = (ninth: string) =>
+const buildSites = (ninthRoot: string) =>
   Object.fromEntries(
-    Array.from({ length: 40 }, (_, n) => [
-      `site${n}`,
-      { listen: 443n, root: n === 9 ? ninth : `/srv/site${n}` },
+    Array.from({ length: 40 }, (_, i) => [
+      `site${i}`,
+      { listen: 443n, root: i === 9 ? ninthRoot : `/srv/site${i}` },
     ]),
   );
 
 /**
  * Tests the actions on a single pillar, large values, the activity screen and the overview. Requires the master MASTER.
  */
-export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
+export function testPillars(getContext: () => { world: TestStack; tab: Tab }): void {
   describe('everyday work with pillars', () => {
     let world: TestStack;
     let tab: Tab;
     let write: ReturnType<typeof writeEstate>;
 
     before(async () => {
-      ({ world, tab } = get());
+      ({ world, tab } = getContext());
       write = writeEstate(world.api);
       await write.collection('sites');
       await write.minion(MASTER, 'www-1', ['sites']);
@@ -44,21 +44,21 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await settle(tab.page);
     });
 
-    async function ask(method: string, url: string, body?: object, headers?: Record<string, string>) {
+    async function callApi(method: string, url: string, body?: object, headers?: Record<string, string>) {
       const { value } = await world.api.call(method, url, body && fromPlain(body), headers);
       return toPlain(value ?? null) as Row;
     }
-    const versions = async (pid: string) =>
-      (await ask('GET', `/pillars/${pid}/versions?order=newest`)).items as Row[];
-    const newest = async (pid: string, ...fields: string[]) => {
-      const [version] = await versions(pid);
+    const fetchVersions = async (pid: string) =>
+      (await callApi('GET', `/pillars/${pid}/versions?order=newest`)).items as Row[];
+    const fetchNewestFields = async (pid: string, ...fields: string[]) => {
+      const [version] = await fetchVersions(pid);
       return fields.map((field) => version?.[field]);
     };
     const form = () => tab.page.locator('form.confirm');
-    async function confirm(action: string, reason: string, told: string): Promise<void> {
+    async function confirm(action: string, reason: string, expectedText: string): Promise<void> {
       await form().getByLabel('Reason').fill(reason);
       await form().getByRole('button', { name: action, exact: true }).click();
-      await tab.sees(told);
+      await tab.sees(expectedText);
     }
     async function undo(): Promise<void> {
       await tab.button('Undo').click();
@@ -69,11 +69,11 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.button(label).getByText('Copied').waitFor({ state: 'attached' });
       return await tab.page.evaluate<string>('navigator.clipboard.readText()');
     }
-    const recorded = (query: string) =>
+    const waitForAuditRecord = (query: string) =>
       waitFor(
         `a record of ${query}`,
-        async () => ((await ask('GET', `/audit?${query}`)).items as Row[]).length > 0,
-        PATIENT,
+        async () => ((await callApi('GET', `/audit?${query}`)).items as Row[]).length > 0,
+        LONG_WAIT,
       );
 
     test('a pillar is renamed, moved, deleted and restored, each with a reason, and Undo reverses it', async () => {
@@ -87,10 +87,10 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('contains an invisible character');
       await tab.page.getByLabel('New name').fill('greeting');
       await confirm('Rename', 'clearer', 'banner was renamed to greeting');
-      assert.deepEqual(await newest(pid, 'name', 'reason'), ['greeting', 'clearer']);
+      assert.deepEqual(await fetchNewestFields(pid, 'name', 'reason'), ['greeting', 'clearer']);
       await tab.page.locator('.version q', { hasText: 'clearer' }).waitFor();
       await undo();
-      assert.deepEqual(await newest(pid, 'name'), ['banner']);
+      assert.deepEqual(await fetchNewestFields(pid, 'name'), ['banner']);
 
       await tab.go(`pillars/${pid}`);
       await tab.button('Move').click();
@@ -101,20 +101,24 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       assert.deepEqual(await findFlaws(tab.page), []);
       await tab.page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
       await confirm('Move', 'only here', 'banner was moved to www-1');
-      assert.deepEqual(await newest(pid, 'tgt_id', 'reason'), ['www-1', 'only here']);
+      assert.deepEqual(await fetchNewestFields(pid, 'tgt_id', 'reason'), ['www-1', 'only here']);
       await undo();
-      assert.deepEqual(await newest(pid, 'tgt_id'), ['sites']);
+      assert.deepEqual(await fetchNewestFields(pid, 'tgt_id'), ['sites']);
 
       await tab.go(`pillars/${pid}`);
       await tab.button('Delete').click();
       await tab.sees('It is in force on 1 minion');
       await confirm('Delete', 'unused', 'banner was deleted from sites');
-      assert.deepEqual(await newest(pid, 'op', 'reason'), ['delete', 'unused']);
+      assert.deepEqual(await fetchNewestFields(pid, 'op', 'reason'), ['delete', 'unused']);
       await tab.go('activity?show=deleted');
       await tab.page.getByRole('link', { name: 'banner' }).click();
       await tab.button('Restore').click();
       await confirm('Save', 'used after all', 'banner was put back');
-      assert.deepEqual(await newest(pid, 'op', 'value', 'reason'), ['restore', 'hello', 'used after all']);
+      assert.deepEqual(await fetchNewestFields(pid, 'op', 'value', 'reason'), [
+        'restore',
+        'hello',
+        'used after all',
+      ]);
     });
 
     test('deleting a pillar shows no error while its versions reload', async () => {
@@ -137,7 +141,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await write.collection('fair');
       const { pid } = await write.pillar({ tgt_type: 'collection', collection_id: 'fair' }, 'stand', 1n);
       await write.remove(pid);
-      await ask('DELETE', '/collections/fair', undefined, { 'if-match': '*' });
+      await callApi('DELETE', '/collections/fair', undefined, { 'if-match': '*' });
       await tab.go(`pillars/${pid}`);
       await tab.button('Restore').click();
       await tab.sees('Put stand back for fair');
@@ -148,7 +152,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
 
     test('the confirmation of a rotation names the pillar', async () => {
       const outline = { '!generate': { type: 'password' } };
-      const { pid } = await ask('POST', '/pillars', { ...SITES, name: 'cookie_key', outline });
+      const { pid } = await callApi('POST', '/pillars', { ...SITES, name: 'cookie_key', outline });
       await tab.go(`pillars/${pid}`);
       await tab.button('Rotate').click();
       await confirm('Rotate for all its minions', '', 'cookie_key was rotated');
@@ -161,7 +165,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
         await tab.button(action).click();
         await write.update(pid, action);
         await confirm(action, '', 'changed raced in the meantime');
-        assert.deepEqual(await newest(pid, 'op', 'value'), ['update', action]);
+        assert.deepEqual(await fetchNewestFields(pid, 'op', 'value'), ['update', action]);
       }
     });
 
@@ -173,7 +177,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       assert.equal(await copy('Copy the value'), text);
       await tab.button('Seal').click();
       await confirm('Seal', 'it is a key', 'deploy_key is now a secret');
-      assert.deepEqual(await newest(pid, 'is_secret', 'reason'), [true, 'it is a key']);
+      assert.deepEqual(await fetchNewestFields(pid, 'is_secret', 'reason'), [true, 'it is a key']);
       await tab.page.evaluate("navigator.clipboard.writeText('')");
       assert.equal(await copy('Copy the secret'), text);
       assert.doesNotMatch(await tab.page.content(), /OPENSSH/u);
@@ -182,12 +186,12 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
     test('a large value is shown as a collapsible tree, with the origin of each field and changes listed by path', async () => {
       const { page } = tab;
       await write.pillar(ROOT, 'colonnade_merge', { vhosts: 'deep' });
-      const { pid } = await write.pillar(SITES, 'vhosts', sitesWith('/srv/old'));
+      const { pid } = await write.pillar(SITES, 'vhosts', buildSites('/srv/old'));
       await write.pillar({ tgt_type: 'minion', master: MASTER, minion_id: 'www-1' }, 'vhosts', {
         site9: { listen: 8443n },
       });
-      await write.update(pid, sitesWith('/srv/new'));
-      await tab.go(`${WWW}?key=vhosts`);
+      await write.update(pid, buildSites('/srv/new'));
+      await tab.go(`${WWW_SCREEN}?key=vhosts`);
       await tab.row('site9:root was /srv/old').waitFor();
       const site = page.getByRole('button', { name: /^site9 2 fields/u });
       assert.match((await site.textContent()) ?? '', /www-1 \+ sites$/u);
@@ -214,10 +218,10 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
 
     test('a key in a mapping of 1,500 is found on the page and in the editor', async () => {
       const { page } = tab;
-      const users = Object.fromEntries(Array.from({ length: 1500 }, (_, n) => [`user${n}`, `uid-${n}`]));
+      const users = Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`user${i}`, `uid-${i}`]));
       await tab.go(`pillars/${(await write.pillar(SITES, 'users', users)).pid}`);
-      for (const wanted of ['USER1234', 'uid-1234']) {
-        await page.getByLabel('Find a field').fill(wanted);
+      for (const query of ['USER1234', 'uid-1234']) {
+        await page.getByLabel('Find a field').fill(query);
         await tab.sees('1 of 1,500 fields');
         assert.deepEqual(await page.locator('.field > span').allInnerTexts(), ['user1234', 'uid-1234']);
       }
@@ -249,18 +253,20 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await page.setViewportSize({ width: 1366, height: 768 });
       await tab.go(`minions/${MASTER}/till-1`);
       await tab.row('db-7.fra.example').getByText('was').waitFor();
-      const cut = await page.evaluate<string[]>(`[...document.querySelectorAll('.cols a, .key .value > span')]
+      const clippedTexts = await page.evaluate<
+        string[]
+      >(`[...document.querySelectorAll('.cols a, .key .value > span')]
         .filter((one) => one.scrollWidth > one.clientWidth || one.scrollHeight > one.clientHeight)
         .map((one) => one.textContent)`);
       await page.setViewportSize(DESKTOP);
-      assert.deepEqual(cut, []);
+      assert.deepEqual(clippedTexts, []);
     });
 
     test("an editor's activity has one row for the values of a per-minion recipe", async () => {
       await write.collection('kiosks');
-      for (const n of [1, 2, 3]) await write.minion(MASTER, `kiosk-${n}`, ['kiosks']);
+      for (const i of [1, 2, 3]) await write.minion(MASTER, `kiosk-${i}`, ['kiosks']);
       const outline = { pin: { '!generate': { type: 'password', per: 'minion' } } };
-      const { pid } = await ask('POST', '/pillars', {
+      const { pid } = await callApi('POST', '/pillars', {
         ...SITES,
         collection_id: 'kiosks',
         name: 'door',
@@ -269,8 +275,9 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await waitFor(
         'the generated values',
         async () =>
-          ((await ask('POST', '/pillars/search', { name_prefix: 'generated/' })).items as Row[]).length === 3,
-        PATIENT,
+          ((await callApi('POST', '/pillars/search', { name_prefix: 'generated/' })).items as Row[])
+            .length === 3,
+        LONG_WAIT,
       );
       await tab.signIn((await addUser(world, { sub: 'clerk', roles: ['editor'] })).token, 'activity');
       await tab.sees('generated 3 per-minion values of door:pin in kiosks');
@@ -282,11 +289,11 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
 
     test('a link to a pillar that the minion lacks says so, and Back on a phone leads to the list', async () => {
       const { page } = tab;
-      await tab.go(`${WWW}?key=nope`);
+      await tab.go(`${WWW_SCREEN}?key=nope`);
       await tab.sees('www-1 has no pillar nope');
       assert.equal(await tab.button(/^Put back/u).count(), 0);
       await page.setViewportSize(PHONE);
-      await tab.go(WWW);
+      await tab.go(WWW_SCREEN);
       await tab.row('vhosts').click();
       await page.locator('.why').waitFor();
       await page.goBack();
@@ -297,11 +304,11 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
 
     test('the activity names the scope, the count, the collections, the user and the reason', async () => {
       const { pid } = await write.pillar(SITES, 'ttl', 1n);
-      const [at] = await newest(pid, 'clock');
+      const [at] = await fetchNewestFields(pid, 'clock');
       await write.update(pid, 2n);
-      const restore = { pillarenv: (await newest(pid, 'pillarenv'))[0], at };
-      const { etag } = await ask('POST', '/scopes/restore', { ...restore, dry_run: true });
-      await ask('POST', '/scopes/restore', restore, {
+      const restore = { pillarenv: (await fetchNewestFields(pid, 'pillarenv'))[0], at };
+      const { etag } = await callApi('POST', '/scopes/restore', { ...restore, dry_run: true });
+      await callApi('POST', '/scopes/restore', restore, {
         'if-match': String(etag),
         'colonnade-reason': 'Ticket%201',
       });
@@ -314,9 +321,9 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
         body: '{"kind":"pillar","tgt_type":"root","name":"shell","value":"sh"}\n',
       });
       await write.minion(MASTER, 'www-2', ['sites']);
-      await ask('PUT', `/masters/${MASTER}/minions/www-2`, { collections: [] }, { 'if-match': '*' });
-      await ask('DELETE', `/tokens/${(await addUser(world, { sub: 'leaver', roles: ['viewer'] })).id}`);
-      await recorded('resource=tokens&verb=delete');
+      await callApi('PUT', `/masters/${MASTER}/minions/www-2`, { collections: [] }, { 'if-match': '*' });
+      await callApi('DELETE', `/tokens/${(await addUser(world, { sub: 'leaver', roles: ['viewer'] })).id}`);
+      await waitForAuditRecord('resource=tokens&verb=delete');
       await tab.go('activity');
       for (const text of [
         /put back 1 pillar of collection sites.*Ticket 1/u,
@@ -334,7 +341,7 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await writeEstate(api).minion(MASTER, minion, [collection]);
       const target = { tgt_type: 'collection', collection_id: collection };
       const { pid } = await writeEstate(api).pillar(target, '<b>n\u200b', { 'k\u202e': '<img src=x>\u009b' });
-      await recorded(`name=${encodeURIComponent('<b>n\u200b')}`);
+      await waitForAuditRecord(`name=${encodeURIComponent('<b>n\u200b')}`);
       for (const screen of [
         `minions/${MASTER}/${encodeURIComponent(minion)}`,
         `pillars/${pid}`,
@@ -352,16 +359,16 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
 
     test('the overview shows what is waiting, expiring and changed, and the health screen leads with numbers', async () => {
       await addUser(world, { sub: 'intern', roles: ['viewer'], expires_in_s: 20 * 86_400 + 3600 });
-      await ask('POST', '/inventories', { master: MASTER, minion_id: 'new-1', hostname: 'new-1' });
+      await callApi('POST', '/inventories', { master: MASTER, minion_id: 'new-1', hostname: 'new-1' });
       await write.pillar(ROOT, 'fresh', 'today');
-      await recorded('name=fresh');
+      await waitForAuditRecord('name=fresh');
       await tab.signIn(world.stack.secrets.adminToken);
-      const card = (name: string, text: string | RegExp) =>
-        tab.page.getByRole('region', { name }).getByText(text).first().waitFor(FEW_SURVEYS);
-      await card('Waiting for you', 'Accept or refuse 1 pending minion');
-      await card('Expires', 'The token for intern');
-      await card('Health', 'No minion has received a pillar yet');
-      await card('Changed in the last day', 'created fresh in base');
+      const waitForCard = (name: string, text: string | RegExp) =>
+        tab.page.getByRole('region', { name }).getByText(text).first().waitFor(SURVEY_WAIT);
+      await waitForCard('Waiting for you', 'Accept or refuse 1 pending minion');
+      await waitForCard('Expires', 'The token for intern');
+      await waitForCard('Health', 'No minion has received a pillar yet');
+      await waitForCard('Changed in the last day', 'created fresh in base');
       await tab.go('health');
       await tab.sees('20 days to the next expiry');
     });
@@ -373,10 +380,10 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
           `the state of ${minionId}`,
           async () => {
             await bridge.ask({ minionId, pillarenv });
-            const { last_served_at, error } = await ask('GET', `/masters/stated/minions/${minionId}`);
+            const { last_served_at, error } = await callApi('GET', `/masters/stated/minions/${minionId}`);
             return pillarenv === 'auto' ? last_served_at && !error : (error as Row).code === 'forbidden';
           },
-          PATIENT,
+          LONG_WAIT,
         );
       await request('fine-1', 'auto');
       await request('lost-1', 'minion_id:fine-1;master:stated');
@@ -388,9 +395,9 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
       await tab.sees('Its last request failed, so it got no pillar.');
       await request('lost-1', 'auto');
       await tab.signIn(world.stack.secrets.adminToken);
-      await tab.sees('Everything is working', FEW_SURVEYS);
+      await tab.sees('Everything is working', SURVEY_WAIT);
       for (const path of ['/minions/fine-1', '/minions/lost-1', ''])
-        await ask('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
+        await callApi('DELETE', `/masters/stated${path}`, undefined, { 'if-match': '*' });
     });
 
     test('a narrow role starts at its collections, and gets only buttons that work', async () => {
@@ -401,31 +408,31 @@ export function testPillars(get: () => { world: TestStack; tab: Tab }): void {
         { role: 'viewer', tgt_types: ['root'] },
       ];
       const { token } = await addUser(world, { sub: 'web-team', scoped_roles: roles });
-      const refused: string[] = [];
-      const note = (response: { status(): number; url(): string }) =>
-        response.status() === 403 && refused.push(response.url());
-      page.on('response', note);
+      const refusedUrls: string[] = [];
+      const recordRefusal = (response: { status(): number; url(): string }) =>
+        response.status() === 403 && refusedUrls.push(response.url());
+      page.on('response', recordRefusal);
       await tab.signIn(token);
       await tab.sees('Your collection: sites');
       await tab.sees('created pin in sites');
-      for (const screen of ['overview', WWW, 'health', 'activity']) {
+      for (const screen of ['overview', WWW_SCREEN, 'health', 'activity']) {
         await tab.go(screen);
         await tab.sees('Your role does not cover');
       }
-      const buttons = async (id: string) => {
+      const listButtons = async (id: string) => {
         await tab.go(`pillars/${id}`);
         await tab.sees('Your role does not cover all minions');
         return await page.locator('.version :is(.row, .secret) > button').allInnerTexts();
       };
-      assert.deepEqual(await buttons(pid), ['Change', 'Delete']);
-      assert.deepEqual(await buttons((await write.pillar(ROOT, 'others', 1n)).pid), []);
-      assert.deepEqual(await buttons((await write.pillar(SITES, 'schedule', {})).pid), []);
+      assert.deepEqual(await listButtons(pid), ['Change', 'Delete']);
+      assert.deepEqual(await listButtons((await write.pillar(ROOT, 'others', 1n)).pid), []);
+      assert.deepEqual(await listButtons((await write.pillar(SITES, 'schedule', {})).pid), []);
       await tab.go(`pillars/${(await write.pillar(SITES, 'movable', 1n)).pid}`);
       await tab.button('Move').click();
       await page.getByLabel('Move it to').fill(`${MASTER}/www-1`);
       await tab.sees('Your role does not cover any collection or minion with this name');
-      page.off('response', note);
-      assert.deepEqual(refused, []);
+      page.off('response', recordRefusal);
+      assert.deepEqual(refusedUrls, []);
     });
   });
 }

@@ -9,7 +9,7 @@ import { addUser, MASTER } from './estate.ts';
 import { keyboardOf } from './keyboard.ts';
 
 const MARKUP = '<img src=x> **Größer** 100% `now`';
-const WEB = `minions/${MASTER}/web-01`;
+const WEB_SCREEN = `minions/${MASTER}/web-01`;
 const PROD = { tgt_type: 'collection', collection_id: 'prod' };
 const USERS = {
   author: { roles: ['editor'] },
@@ -24,7 +24,7 @@ type Row = Record<string, unknown>;
  * Tests held writes, proposals and owned scopes. Each test continues from the previous one, and the suite leaves a
  * protection in place.
  */
-export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
+export function testProposals(getContext: () => { world: TestStack; tab: Tab }): void {
   describe('reviewed changes', () => {
     const tokens = new Map<string, string>();
     const pids = new Map<string, string>();
@@ -33,37 +33,37 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     let proposal: string;
 
     before(async () => {
-      ({ world, tab } = get());
+      ({ world, tab } = getContext());
       const write = writeEstate(world.api);
       for (const [id = '', parent] of [['prod'], ['lab'], ['bench', 'lab']])
         await write.collection(id, parent);
-      for (let n = 1; n <= 12; n++) await write.minion(MASTER, `web-${String(n).padStart(2, '0')}`, ['prod']);
+      for (let i = 1; i <= 12; i++) await write.minion(MASTER, `web-${String(i).padStart(2, '0')}`, ['prod']);
       for (const name of ['ntp', 'motd', 'dns']) pids.set(name, (await write.pillar(PROD, name, 'old')).pid);
       pids.set('size', (await write.pillar({ ...PROD, collection_id: 'bench' }, 'size', 'old')).pid);
       for (const [sub, roles] of Object.entries(USERS))
         tokens.set(sub, (await addUser(world, { sub, ...roles })).token);
-      await ask('PUT', '/review', { enabled: true });
-      await ask('POST', '/repositories', { id: 'main', owns: [{ kind: 'collection', id: 'lab' }] });
+      await callApi('PUT', '/review', { enabled: true });
+      await callApi('POST', '/repositories', { id: 'main', owns: [{ kind: 'collection', id: 'lab' }] });
       const protection = { collection: 'prod', approvers: ['lead'], on_call: ['night'] };
-      await ask('PUT', '/protections/prod.eu', protection, { 'if-none-match': '*' });
+      await callApi('PUT', '/protections/prod.eu', protection, { 'if-none-match': '*' });
     });
 
-    async function ask(method: string, url: string, body?: object, headers?: Record<string, string>) {
+    async function callApi(method: string, url: string, body?: object, headers?: Record<string, string>) {
       const { value } = await world.api.call(method, url, body && fromPlain(body), headers);
       return toPlain(value ?? null) as Row;
     }
-    const stored = async (name: string) => (await ask('GET', `/pillars/${pids.get(name)}`)).value;
+    const fetchValue = async (name: string) => (await callApi('GET', `/pillars/${pids.get(name)}`)).value;
     const signIn = (user: string, screen: string) => tab.signIn(tokens.get(user) ?? '', screen);
     const field = () => editorField(tab.page);
-    const reason = () => tab.page.getByLabel(/^Reason/u).last();
+    const reasonField = () => tab.page.getByLabel(/^Reason/u).last();
     const dialog = (name: string) => tab.page.getByRole('dialog', { name, exact: true });
-    const held = () => dialog('Held by the protection prod.eu').waitFor();
-    const decisions = async () => {
+    const waitForHeldDialog = () => dialog('Held by the protection prod.eu').waitFor();
+    const listDecisions = async () => {
       await settle(tab.page);
       return await tab.page.locator('.decisions button').allTextContents();
     };
     /** Returns the proposals on the signed-in user's overview. */
-    async function pendingProposals(): Promise<string[]> {
+    async function listPendingProposals(): Promise<string[]> {
       await tab.go('overview');
       await settle(tab.page);
       const links = tab.page
@@ -79,7 +79,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     }
     /** Adds a key that refers to `ntp`, which changes the plan of every proposal for `ntp`. */
     const referToNtp = (name: string) =>
-      ask(
+      callApi(
         'POST',
         '/pillars?emergency=true',
         { ...PROD, name, outline: { '!ref': 'ntp' } },
@@ -89,22 +89,22 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     test('a held save keeps its draft, and proposing it does not make it look saved', async () => {
       const { page } = tab;
       await save('author', 'ntp', '<b>new</b>');
-      await held();
+      await waitForHeldDialog();
       assert.equal(await tab.button('Emergency').count(), 0);
       assert.ok(await tab.button('Propose').isDisabled());
       await page.keyboard.press('Escape');
       await tab.sees('Not done: this change is held by the protection prod.eu.');
       assert.equal(await editorText(page), '<b>new</b>');
       await page.keyboard.press('Enter');
-      await held();
-      await reason().fill('ä'.repeat(501));
+      await waitForHeldDialog();
+      await reasonField().fill('ä'.repeat(501));
       await tab.sees('at most 1000 bytes');
-      await reason().fill(MARKUP);
+      await reasonField().fill(MARKUP);
       await page.keyboard.press('Enter');
       await tab.sees('1 change proposed, not saved.');
       assert.equal(await tab.button('Undo').count(), 0);
       assert.doesNotMatch((await page.textContent('main')) ?? '', /new/u);
-      assert.equal(await stored('ntp'), 'old');
+      assert.equal(await fetchValue('ntp'), 'old');
 
       await page.getByRole('link', { name: 'Open the proposal' }).click();
       await tab.sees('Effects on 12 minions');
@@ -117,7 +117,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         ...['old', '<b>new</b>'],
         ...['old', '<b>new</b>'],
       ]);
-      assert.deepEqual(await decisions(), ['Withdraw']);
+      assert.deepEqual(await listDecisions(), ['Withdraw']);
     });
 
     test('the minion search says when its results may be incomplete', async () => {
@@ -130,16 +130,16 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     });
 
     test('a second person approves only the plan that is shown, and applies it', async () => {
-      assert.deepEqual(await pendingProposals(), []);
+      assert.deepEqual(await listPendingProposals(), []);
       await signIn('lead', 'proposals');
       await settle(tab.page);
-      assert.deepEqual(await pendingProposals(), [`Approve: ${MARKUP}`]);
+      assert.deepEqual(await listPendingProposals(), [`Approve: ${MARKUP}`]);
       await tab.go('proposals');
       await tab.row(MARKUP).waitFor();
       await tab.page.keyboard.press('j');
       await tab.page.keyboard.press('Enter');
       await tab.sees('Effects on 12 minions');
-      assert.deepEqual(await decisions(), ['Approve and apply', 'Approve', 'Reject']);
+      assert.deepEqual(await listDecisions(), ['Approve and apply', 'Approve', 'Reject']);
       await tab.button('Approve and apply').click();
       await referToNtp('clock');
       const approval = tab.page.waitForResponse(/\/approve$/u);
@@ -147,27 +147,27 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       assert.equal((await approval).status(), 412);
       await tab.page.locator('.sheets > :first-child:focus', { hasText: 'since you opened it' }).waitFor();
       await tab.sees(/^clock$/u);
-      assert.deepEqual((await ask('GET', `/${proposal}`)).approvals, []);
-      assert.equal(await stored('ntp'), 'old');
+      assert.deepEqual((await callApi('GET', `/${proposal}`)).approvals, []);
+      assert.equal(await fetchValue('ntp'), 'old');
       await tab.button('Approve').click();
       await tab.sees('and has 1');
 
-      assert.deepEqual(await pendingProposals(), ['Acknowledge: clock', `Apply: ${MARKUP}`]);
+      assert.deepEqual(await listPendingProposals(), ['Acknowledge: clock', `Apply: ${MARKUP}`]);
 
       await referToNtp('timer');
       await tab.go(proposal);
       await tab.sees('since lead approved it');
-      assert.deepEqual(await decisions(), ['Approve and apply', 'Approve', 'Reject']);
+      assert.deepEqual(await listDecisions(), ['Approve and apply', 'Approve', 'Reject']);
       assert.deepEqual(await findFlaws(tab.page), []);
       await tab.button('Approve').click();
       await tab.button('Apply').click();
       await tab.button('Apply for 12 minions').click();
       await tab.sees('Applied by lead');
-      assert.equal(await stored('ntp'), '<b>new</b>');
+      assert.equal(await fetchValue('ntp'), '<b>new</b>');
     });
 
     test('each draft of a preview becomes a proposal, which its author withdraws or an approver rejects', async () => {
-      await signIn('author', WEB);
+      await signIn('author', WEB_SCREEN);
       for (const name of ['motd', 'dns']) {
         await tab.row(name).click();
         await tab.button('Change').click();
@@ -175,8 +175,8 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         await tab.button('Preview').click();
       }
       await tab.button('Save all').click();
-      await held();
-      await reason().fill('Both');
+      await waitForHeldDialog();
+      await reasonField().fill('Both');
       await tab.button('Propose').click();
       await tab.sees('Your change to dns for prod');
       await tab.button('Propose').click();
@@ -189,23 +189,23 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         await signIn(user, 'proposals');
         await tab.row(/Both\s*open/u).click();
         await tab.button(step).click();
-        await reason().fill(MARKUP);
+        await reasonField().fill(MARKUP);
         await tab.button(step).click();
         await tab.sees(new RegExp(`${ending} by ${user}, .*<img src=x>`, 'u'));
       }
-      assert.deepEqual([await stored('motd'), await stored('dns')], ['old', 'old']);
+      assert.deepEqual([await fetchValue('motd'), await fetchValue('dns')], ['old', 'old']);
     });
 
     test('a user on call writes in an emergency, and an approver acknowledges it', async () => {
       await save('night', 'motd', 'urgent');
-      await held();
-      await reason().fill('Clocks drift');
+      await waitForHeldDialog();
+      await reasonField().fill('Clocks drift');
       assert.deepEqual(await findFlaws(tab.page), []);
       await tab.button('Emergency').click();
       await tab.sees('motd was saved');
-      assert.equal(await stored('motd'), 'urgent');
+      assert.equal(await fetchValue('motd'), 'urgent');
       await tab.button('Undo').click();
-      await reason().fill('Back again');
+      await reasonField().fill('Back again');
       await tab.button('Propose').click();
       await tab.sees('1 change proposed, not saved.');
 
@@ -222,12 +222,12 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
       await tab.page.getByLabel('Filter proposals').fill('');
       await tab.row('Clocks drift').click();
       await tab.sees('An approver must acknowledge it');
-      assert.deepEqual(await decisions(), []);
+      assert.deepEqual(await listDecisions(), []);
       await signIn('lead', 'health');
       await tab.page.locator('.needs li', { hasText: 'Clocks drift' }).getByRole('link').click();
       await tab.page.locator('.diff ins', { hasText: 'urgent' }).waitFor();
       await tab.button('Acknowledge').click();
-      await reason().press('Enter');
+      await reasonField().press('Enter');
       await tab.sees('Acknowledged by lead');
       await tab.go(`pillars/${pids.get('motd')}`);
       await tab.sees('night changed it in an emergency (review)');
@@ -237,7 +237,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
 
     test('Activity tells proposals, held writes and emergencies from ordinary changes', async () => {
       await waitFor('the audit record of the last proposal', async () => {
-        const { items } = await ask('GET', '/audit?user=night&name=motd&kind=change');
+        const { items } = await callApi('GET', '/audit?user=night&name=motd&kind=change');
         return (items as Row[]).some(({ status }) => status === 202);
       });
       await tab.signIn(world.stack.secrets.adminToken, 'activity');
@@ -258,10 +258,10 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
 
     test('a user on call can save what a schema refuses, and the emergency names the skipped check', async () => {
       const headers = { 'if-none-match': '*', 'colonnade-reason': 'Short names' };
-      await ask('PUT', '/schemas/root:dns?emergency=true', { schema: { maxLength: 8 } }, headers);
+      await callApi('PUT', '/schemas/root:dns?emergency=true', { schema: { maxLength: 8 } }, headers);
       await save('night', 'dns', 'far too long');
       await dialog('Refused by a schema').waitFor();
-      await reason().fill('Resolver down');
+      await reasonField().fill('Resolver down');
       await tab.button('Emergency').click();
       await tab.sees('dns was saved');
       await tab.go('proposals');
@@ -271,7 +271,7 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
 
     test('a reviewer reveals a proposed secret', async () => {
       const secret = { ...PROD, name: 'sshd', value: 'root may log in', is_secret: true };
-      const { id } = await ask('POST', '/pillars?propose=true', secret, { 'colonnade-reason': 'SSH' });
+      const { id } = await callApi('POST', '/pillars?propose=true', secret, { 'colonnade-reason': 'SSH' });
       const { token } = await addUser(world, { sub: 'reader', roles: ['secret-reader'] });
       await tab.signIn(token, `proposals/${id}`);
       await tab.button('Reveal for 30 s').click();
@@ -280,10 +280,10 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
 
     test('a proposed change to a long text shows only the changed line and its context', async () => {
       const text = Array.from({ length: 40 }, (_, i) => `server app${i + 1}:8080;\n`).join('');
-      const why = { 'colonnade-reason': 'A port', 'if-match': '*' };
+      const headers = { 'colonnade-reason': 'A port', 'if-match': '*' };
       const { pid } = await writeEstate(world.api).pillar({ ...PROD, collection_id: 'bench' }, 'vhost', text);
       const value = text.replace('app30:8080', 'app30:9090');
-      const { id } = await ask('PUT', `/pillars/${pid}?propose=true`, { value }, why);
+      const { id } = await callApi('PUT', `/pillars/${pid}?propose=true`, { value }, headers);
       await signIn('lead', `proposals/${id}`);
       await tab.sees('… 26 unchanged lines');
       assert.deepEqual(await tab.page.locator('.diff > :is(del, ins)').allTextContents(), [
@@ -291,13 +291,13 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         'server app30:9090;',
       ]);
       assert.deepEqual(await findFlaws(tab.page), []);
-      await ask('POST', `/proposals/${id}/close`);
+      await callApi('POST', `/proposals/${id}/close`);
     });
 
     test('a proposal with undisclosed effects does not claim to affect no minions', async () => {
       const outline = { '!generate': { type: 'password' } };
       const pillar = { ...PROD, collection_id: 'bench', name: 'key', outline };
-      const { id } = await ask('POST', '/pillars?propose=true', pillar, { 'colonnade-reason': 'A key' });
+      const { id } = await callApi('POST', '/pillars?propose=true', pillar, { 'colonnade-reason': 'A key' });
       await signIn('lead', `proposals/${id}`);
       await tab.sees('the effects do not show all of them');
       assert.equal(await tab.page.getByLabel('Effects', { exact: true }).count(), 0);
@@ -306,18 +306,18 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
     test('a change below a repository-owned collection sends a reason, unless the user cannot see the owner', async () => {
       await save('author', 'size', 'large');
       await dialog('Owned by the repository main').waitFor();
-      await reason().fill(MARKUP);
-      assert.equal(await stored('size'), 'old');
+      await reasonField().fill(MARKUP);
+      assert.equal(await fetchValue('size'), 'old');
       await tab.button('Save').last().click();
       await tab.sees('size was saved');
-      const { items } = await ask('GET', `/pillars/${pids.get('size')}/versions?order=newest`);
+      const { items } = await callApi('GET', `/pillars/${pids.get('size')}/versions?order=newest`);
       assert.ok(JSON.stringify((items as Row[])[0]).includes(MARKUP));
       await save('scoped', 'size', 'small');
       await tab.sees('size was saved');
     });
 
     test('"Save all" keeps the link to a proposal when a later draft is not saved', async () => {
-      await signIn('author', WEB);
+      await signIn('author', WEB_SCREEN);
       for (const name of ['motd', 'dns']) {
         await tab.row(name).click();
         await tab.button('Change').click();
@@ -325,8 +325,8 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         await tab.button('Preview').click();
       }
       await tab.button('Save all').click();
-      await held();
-      await reason().fill('First');
+      await waitForHeldDialog();
+      await reasonField().fill('First');
       await tab.button('Propose').click();
       await tab.sees('Your change to dns for prod');
       await tab.button('Cancel').click();
@@ -340,46 +340,46 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
         { ...PROD, name: 'limits', value: { soft: 1, hard: 2 } },
       ];
       for (const layer of layers)
-        await ask('POST', '/pillars?emergency=true', layer, { 'colonnade-reason': 'Limits' });
-      await tab.go(`${WEB}?key=limits`);
+        await callApi('POST', '/pillars?emergency=true', layer, { 'colonnade-reason': 'Limits' });
+      await tab.go(`${WEB_SCREEN}?key=limits`);
       await tab.button('Set here for web-01').click();
       await field().fill('soft: 5');
       await tab.button('Propose for 1 minion…').click();
-      await held();
-      await reason().fill('Merge');
+      await waitForHeldDialog();
+      await reasonField().fill('Merge');
       await tab.button('Propose').click();
       await tab.sees('Save this draft again once the proposal is applied');
       await tab.button('Discard draft').click();
     });
 
     test('an outdated proposal keeps its value, and can only be rejected', async () => {
-      const set = (query: string, value: string, why: string) =>
-        ask(
+      const set = (query: string, value: string, reason: string) =>
+        callApi(
           'PUT',
           `/pillars/${pids.get('dns')}?${query}`,
           { value },
-          { 'colonnade-reason': why, 'if-match': '*' },
+          { 'colonnade-reason': reason, 'if-match': '*' },
         );
       await set('propose=true', 'slow', 'Overtaken');
       await signIn('lead', 'proposals');
       await settle(tab.page);
-      assert.ok((await pendingProposals()).includes('Approve: Overtaken'));
+      assert.ok((await listPendingProposals()).includes('Approve: Overtaken'));
       await set('emergency=true', 'fast', 'Faster');
       await tab.go('proposals');
       await tab.row(/Overtaken\s*outdated/u).click();
       await tab.sees('It cannot be applied');
       await tab.page.locator('.diff ins', { hasText: 'slow' }).waitFor();
-      assert.deepEqual(await decisions(), ['Reject']);
-      assert.ok(!(await pendingProposals()).includes('Approve: Overtaken'));
+      assert.deepEqual(await listDecisions(), ['Reject']);
+      assert.ok(!(await listPendingProposals()).includes('Approve: Overtaken'));
     });
 
     test('the approver sees the pillars of a minion that becomes protected', async () => {
       const write = writeEstate(world.api);
       await write.minion(MASTER, 'joiner', []);
       await write.pillar({ tgt_type: 'minion', master: MASTER, minion_id: 'joiner' }, 'sudoers', 'intern');
-      const why = { 'colonnade-reason': 'Join', 'if-match': '*' };
+      const headers = { 'colonnade-reason': 'Join', 'if-match': '*' };
       const url = `/masters/${MASTER}/minions/joiner?propose=true`;
-      const { id } = await ask('PUT', url, { collections: ['prod'] }, why);
+      const { id } = await callApi('PUT', url, { collections: ['prod'] }, headers);
       await signIn('lead', `proposals/${id}`);
       await tab.sees(`${MASTER}/joiner joins prod.`);
       await tab.sees('Pillars of 1 newly protected minion');
@@ -396,108 +396,115 @@ export function testProposals(get: () => { world: TestStack; tab: Tab }): void {
 
     test('collections, pillars and the editor show their safeguards before anything is saved', async () => {
       const { page } = tab;
-      const shown = async (screen: string) => {
+      const readScreenSafeguards = async (screen: string) => {
         await tab.go(screen);
         return await readSafeguards('.title .safeguards');
       };
       await signIn('author', 'overview');
       await settle(page);
-      const prod = await shown('collections/prod');
+      const prod = await readScreenSafeguards('collections/prod');
       assert.match(
         prod,
         /prod\.eu requires 1 approval from lead.*Schema\s+Values are checked for dns.*Open proposals/su,
       );
       assert.doesNotMatch(prod, /Repository|Overtaken/u);
-      const bench = await shown('collections/bench');
+      const bench = await readScreenSafeguards('collections/bench');
       assert.match(bench, /if it affects a minion in prod.*Managed in git by main.*A key by/su);
       assert.doesNotMatch(bench, /requires/u);
-      const motd = await shown(`pillars/${pids.get('motd')}`);
+      const motd = await readScreenSafeguards(`pillars/${pids.get('motd')}`);
       assert.match(motd, /requires 1 approval.*Back again by night/su);
       assert.doesNotMatch(motd, /Schema|SSH/u);
-      await shown(`pillars/${pids.get('dns')}`);
+      await readScreenSafeguards(`pillars/${pids.get('dns')}`);
       await page.getByText('Defined in base').click();
       await tab.sees('"maxLength": 8');
       assert.deepEqual(await findFlaws(page), []);
-      await tab.go(`${WEB}?key=motd`);
+      await tab.go(`${WEB_SCREEN}?key=motd`);
       await tab.button('Set here for web-01').click();
       await page.getByLabel('Outcome').getByText('prod.eu requires 1 approval').waitFor();
     });
 
     test('a narrow role sees the safeguards that it may read, and no errors', async () => {
-      await ask(
+      await callApi(
         'PUT',
         '/schemas/collection:bench:size',
         { schema: { maxLength: 8 } },
         { 'if-none-match': '*' },
       );
-      const failed: string[] = [];
-      const note = (response: { status(): number; url(): string }) =>
-        response.status() === 403 && failed.push(response.url());
-      tab.page.on('response', note);
+      const refusedUrls: string[] = [];
+      const recordRefusal = (response: { status(): number; url(): string }) =>
+        response.status() === 403 && refusedUrls.push(response.url());
+      tab.page.on('response', recordRefusal);
       await signIn('scoped', 'collections/bench');
       assert.match(await readSafeguards(), /^Schema\s+Values are checked for size\.$/u);
       await tab.go(`pillars/${pids.get('size')}`);
       assert.match(await readSafeguards(), /^Schema\s+Defined in bench$/u);
-      tab.page.off('response', note);
-      assert.deepEqual(failed, []);
+      tab.page.off('response', recordRefusal);
+      assert.deepEqual(refusedUrls, []);
     });
 
     test("the reason given for a repository's pillar survives a schema's refusal", async () => {
       await writeEstate(world.api).minion(MASTER, 'rig-1', ['bench']);
-      const owned = dialog('Owned by the repository main');
+      const ownerDialog = dialog('Owned by the repository main');
       await save('author', 'size', 'far too large');
-      await owned.getByLabel('Reason').fill('Ticket 7');
-      await owned.getByLabel('Reason').press('Enter');
+      await ownerDialog.getByLabel('Reason').fill('Ticket 7');
+      await ownerDialog.getByLabel('Reason').press('Enter');
       await tab.sees('more than 8 characters');
       await field().fill('huge');
       await tab.button(/^Save for/u).click();
-      assert.equal(await owned.getByLabel('Reason').inputValue(), 'Ticket 7');
-      await owned.getByLabel('Reason').press('Enter');
+      assert.equal(await ownerDialog.getByLabel('Reason').inputValue(), 'Ticket 7');
+      await ownerDialog.getByLabel('Reason').press('Enter');
       await tab.sees('size was saved');
       await tab.page.locator('.version q', { hasText: 'Ticket 7' }).waitFor();
     });
 
     test('the last approver approves and applies by keyboard, and the count on the tab drops', async () => {
       const { page } = tab;
-      const keys = keyboardOf(() => tab);
+      const keyboard = keyboardOf(() => tab);
       const value = { workers: 32n, upstreams: ['app-1:8080', 'app-2:8080'] };
-      const why = { 'colonnade-reason': 'More workers for the sale' };
-      const { id } = await ask('POST', '/pillars?propose=true', { ...PROD, name: 'nginx', value }, why);
-      const { items } = await ask('GET', '/proposals');
-      const waiting = (items as Row[]).filter((one) => one.waiting).length;
-      const counted = (count: number) =>
+      const headers = { 'colonnade-reason': 'More workers for the sale' };
+      const { id } = await callApi(
+        'POST',
+        '/pillars?propose=true',
+        { ...PROD, name: 'nginx', value },
+        headers,
+      );
+      const { items } = await callApi('GET', '/proposals');
+      const waitingCount = (items as Row[]).filter((candidate) => candidate.waiting).length;
+      const waitForCount = (count: number) =>
         page.getByRole('link', { name: `Proposals ${count}`, exact: true }).waitFor();
       await signIn('lead', `proposals/${id}`);
-      await counted(waiting);
+      await waitForCount(waitingCount);
       await settle(page);
       assert.deepEqual(await page.locator('main h2').allTextContents(), [
         'Changes',
         'Effects on 12 minions',
         'Approvals',
       ]);
-      await keys.activate('Skip to content');
-      for (const key of ['Tab', 'Tab']) await keys.press(key);
-      await keys.focused(tab.button('Approve and apply')).waitFor();
-      await keys.press('Enter');
-      await keys.focused(tab.button('Approve and apply for 12 minions')).waitFor();
-      await keys.press('Enter');
+      await keyboard.activate('Skip to content');
+      for (const key of ['Tab', 'Tab']) await keyboard.press(key);
+      await keyboard.focused(tab.button('Approve and apply')).waitFor();
+      await keyboard.press('Enter');
+      await keyboard.focused(tab.button('Approve and apply for 12 minions')).waitFor();
+      await keyboard.press('Enter');
       await tab.sees('Applied by lead');
-      await keys.focused(page.locator('main, main *')).waitFor();
-      await counted(waiting - 1);
+      await keyboard.focused(page.locator('main, main *')).waitFor();
+      await waitForCount(waitingCount - 1);
     });
 
     test('an approval that cannot be followed by an apply says so, and still counts', async () => {
-      const why = { 'colonnade-reason': 'Not a secret', 'if-match': '*' };
+      const headers = { 'colonnade-reason': 'Not a secret', 'if-match': '*' };
       const secret = { ...PROD, name: 'region', value: 'eu', is_secret: true };
-      const { pid } = await ask('POST', '/pillars?emergency=true', secret, { 'colonnade-reason': 'Region' });
-      const { id } = await ask('POST', `/pillars/${pid}/unseal?propose=true`, undefined, why);
+      const { pid } = await callApi('POST', '/pillars?emergency=true', secret, {
+        'colonnade-reason': 'Region',
+      });
+      const { id } = await callApi('POST', `/pillars/${pid}/unseal?propose=true`, undefined, headers);
       await signIn('lead', `proposals/${id}`);
       await tab.button('Approve and apply').click();
       await tab.page.locator('form.confirm .main').click();
       await tab.sees(/Approved, but not applied: .*secret:reveal/u);
       await tab.sees('and has 1');
-      assert.deepEqual(await decisions(), ['Reject']);
-      assert.equal((await ask('GET', `/proposals/${id}`)).state, 'open');
+      assert.deepEqual(await listDecisions(), ['Reject']);
+      assert.equal((await callApi('GET', `/proposals/${id}`)).state, 'open');
     });
 
     test('with a pillar-api that lacks these routes, the screen says so and a save works', async () => {

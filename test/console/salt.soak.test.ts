@@ -35,7 +35,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
     }),
     states: {},
   });
-  const minionGets = async () => {
+  const fetchMinionPillar = async () => {
     const { value, code, text } = await salt.salt('pillar.items', ...salt.unmask);
     assert.equal(code, 0, text);
     return (value as Record<string, Record<string, unknown>>)[MINION];
@@ -61,7 +61,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await press('Enter');
   await activate('Add');
   await tab.row(MINION).waitFor();
-  assert.equal((await minionGets())?.db, undefined);
+  assert.equal((await fetchMinionPillar())?.db, undefined);
 
   await activate('New pillar');
   await enter('Name', 'db');
@@ -70,7 +70,7 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await activate('Save for 1 minion');
   await tab.sees('db was created for web');
   const shared = { host: 'db-1', password: 'hunter2', port: 5432 };
-  assert.deepEqual((await minionGets())?.db, shared);
+  assert.deepEqual((await fetchMinionPillar())?.db, shared);
 
   await press('Control+k');
   await type(MINION);
@@ -86,10 +86,10 @@ test('the keyboard alone gives a real minion a collection, a secret field and an
   await tab.sees(`db was created for ${MINION}`);
   // The message stays open while it has the focus.
   await tabTo(tab.button('Undo'));
-  assert.deepEqual((await minionGets())?.db, { ...shared, port: 6432 });
+  assert.deepEqual((await fetchMinionPillar())?.db, { ...shared, port: 6432 });
 
   await press('Enter');
   await tab.sees('Undone');
-  assert.deepEqual((await minionGets())?.db, shared);
+  assert.deepEqual((await fetchMinionPillar())?.db, shared);
   assert.deepEqual(tab.faults, []);
 });

@@ -9,52 +9,53 @@ import { type System, startSystem } from './system-estate.ts';
 const MARKUP = '<b>first</b>';
 
 describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let system: System;
   let shop: Awaited<ReturnType<System['addDeadLetters']>>;
   let tab: Tab;
   const { activate } = keyboardOf(() => tab);
   const region = (name: string) => tab.page.getByRole('region', { name, exact: true });
-  const says = (name: string, hasText: string | RegExp) => region(name).filter({ hasText }).waitFor();
+  const waitForRegionText = (name: string, hasText: string | RegExp) =>
+    region(name).filter({ hasText }).waitFor();
   const dialog = () => tab.page.getByRole('dialog');
-  const dialogSays = (hasText: RegExp) => dialog().filter({ hasText }).waitFor();
+  const waitForDialogText = (hasText: RegExp) => dialog().filter({ hasText }).waitFor();
   const choose = (name: string) => dialog().getByRole('button', { name, exact: true }).click();
-  const delivered = async (count: number) => {
+  const waitForDeliveries = async (count: number) => {
     await eventually('the delivery', () => system.receiver.accepted.length >= count);
     return system.receiver.accepted.map((body) => JSON.parse(body).id).sort();
   };
 
   before(async () => {
-    system = owned.use(await startSystem());
+    system = resources.use(await startSystem());
     shop = await system.addDeadLetters([MARKUP, 'second', 'third', 'fourth', 'fifth']);
-    tab = await openTab(owned.use(await launchBrowser()), system.world.stack.api.url);
+    tab = await openTab(resources.use(await launchBrowser()), system.world.stack.api.url);
     await tab.signIn(system.world.stack.secrets.adminToken);
     await settle(tab.page);
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('a publisher shows its events, refusals, subscribers and hosts', async () => {
     await shop.call('POST /events', { id: '<i>odd</i>', type: 'order.lost' });
     await tab.go('system/events/shop');
-    await says('Recent events', /fifth.*second.*<b>first<\/b>/u);
-    await says('Refused events', /<i>odd<\/i>.*"order.lost" is not declared/u);
-    await says('Subscribers', 'billing');
-    await says('Hosts', new RegExp(`${shop.enrolment}.*Enrolled`, 'u'));
+    await waitForRegionText('Recent events', /fifth.*second.*<b>first<\/b>/u);
+    await waitForRegionText('Refused events', /<i>odd<\/i>.*"order.lost" is not declared/u);
+    await waitForRegionText('Subscribers', 'billing');
+    await waitForRegionText('Hosts', new RegExp(`${shop.enrolment}.*Enrolled`, 'u'));
     assert.deepEqual(await findFlaws(tab.page), []);
   });
 
   test('an older event is found by its ID, and its data is exact and stays text', async () => {
     const data = '{"big":9007199254740993,"html":"<img src=x>"}';
     await shop.call('POST /events', `{"id":"wanted","type":"cart.filled","data":${data}}`);
-    for (let n = 0; n < 10; n++) await shop.call('POST /events', { id: `cart-${n}`, type: 'cart.filled' });
+    for (let i = 0; i < 10; i++) await shop.call('POST /events', { id: `cart-${i}`, type: 'cart.filled' });
     await tab.go('system/events/shop');
     await tab.button('Look further back').click();
-    await says('Recent events', /cart-9.*cart-0.*wanted.*second/u);
+    await waitForRegionText('Recent events', /cart-9.*cart-0.*wanted.*second/u);
     await tab.page.getByLabel('Find by ID, type or subject').fill('WANT');
     await tab.button('cart-9').waitFor({ state: 'detached' });
     await activate('wanted');
-    await dialogSays(/"big": 9007199254740993,\s+"html": "<img src=x>"/u);
+    await waitForDialogText(/"big": 9007199254740993,\s+"html": "<img src=x>"/u);
     await choose('Close');
   });
 
@@ -64,16 +65,16 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
       .locator('.event', { hasText: 'A host enrolled for service shop' })
       .getByRole('link')
       .click();
-    await says('Subscribers', 'billing');
+    await waitForRegionText('Subscribers', 'billing');
   });
 
   test('a viewer sees counts and hosts, but no events', async () => {
     const { token } = await addUser(system.world, { sub: 'viewer', roles: ['viewer'] });
     await tab.signIn(token, 'system/events/billing');
-    await says('Dead letters', /5.*Your role does not cover dead letters/u);
+    await waitForRegionText('Dead letters', /5.*Your role does not cover dead letters/u);
     await tab.go('system/events/shop');
-    await says('Recent events', 'Your role does not cover');
-    await says('Hosts', 'Enrolled');
+    await waitForRegionText('Recent events', 'Your role does not cover');
+    await waitForRegionText('Hosts', 'Enrolled');
     assert.equal(await tab.page.locator('main button').count(), 0);
   });
 
@@ -81,11 +82,11 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     await tab.signIn(system.world.stack.secrets.adminToken);
     await tab.page.getByRole('link', { name: 'The subscriber billing has dead letters' }).click();
     await tab.button(MARKUP).click();
-    await dialogSays(/HTTP 500.*"currency": "EUR"/su);
+    await waitForDialogText(/HTTP 500.*"currency": "EUR"/su);
     assert.deepEqual(await findFlaws(tab.page), []);
     system.receiver.events = 204;
     await choose('Redeliver');
-    assert.deepEqual(await delivered(1), [MARKUP]);
+    assert.deepEqual(await waitForDeliveries(1), [MARKUP]);
     await tab.button(MARKUP).waitFor({ state: 'detached' });
     await activate('Redeliver second');
     await tab.button('second').waitFor({ state: 'detached' });
@@ -93,8 +94,8 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     await choose('Discard');
     await tab.button('third').waitFor({ state: 'detached' });
     await tab.button('Redeliver all').click();
-    assert.deepEqual(await delivered(4), [MARKUP, 'fifth', 'fourth', 'second']);
-    await says('Dead letters', 'None.');
+    assert.deepEqual(await waitForDeliveries(4), [MARKUP, 'fifth', 'fourth', 'second']);
+    await waitForRegionText('Dead letters', 'None.');
   });
 
   test('warnings have links too, even those of a check that the console does not know', async () => {
@@ -109,7 +110,7 @@ describe("a service's page", { skip: withoutBrowser, timeout: 900_000 }, () => {
     await tab.go('health');
     await tab.sees('From an older process.');
     const links = await tab.page.locator('.needs a').all();
-    assert.deepEqual(await Promise.all(links.map((one) => one.getAttribute('href'))), [
+    assert.deepEqual(await Promise.all(links.map((link) => link.getAttribute('href'))), [
       '#/system/events/billing',
       '#/system/keys',
       '#/system',

@@ -28,8 +28,8 @@ const SECRET = 'only-after-sign-in';
 const skip = withoutBrowser || (isSoakTest && withoutKeycloak);
 
 describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, timeout: 600_000 }, () => {
-  const owned = new AsyncDisposableStack();
-  const ofIssuer = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
+  const issuerResources = new AsyncDisposableStack();
   let world: ApiWorld;
   let context: BrowserContext;
   let [url, issuer, pid, dir, port] = ['', '', '', '', ''];
@@ -37,31 +37,39 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
 
   async function serve(listener: RequestListener): Promise<string> {
     const server = createServer(listener).listen(0, '127.0.0.1');
-    owned.defer(() => server.close().closeAllConnections());
+    resources.defer(() => server.close().closeAllConnections());
     await once(server, 'listening');
     return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
   before(async () => {
-    dir = owned.use(await tempDir('sign-in')).path;
+    dir = resources.use(await tempDir('sign-in')).path;
     port = String(await freePort());
     const apis: string[] = [];
-    let turn = 0;
-    url = await serve((asked, answer) => {
-      const { method, headers } = asked;
-      const passed = request(`${apis[turn++ % apis.length]}${asked.url}`, { method, headers, agent: false });
-      passed.on('response', (got) => got.pipe(answer.writeHead(got.statusCode ?? 502, got.headers)));
-      answer.on('close', () => passed.destroy());
-      asked.pipe(passed.on('error', () => answer.destroy()));
+    let requestCount = 0;
+    url = await serve((incoming, response) => {
+      const { method, headers } = incoming;
+      const upstreamRequest = request(`${apis[requestCount++ % apis.length]}${incoming.url}`, {
+        method,
+        headers,
+        agent: false,
+      });
+      upstreamRequest.on('response', (upstreamResponse) =>
+        upstreamResponse.pipe(
+          response.writeHead(upstreamResponse.statusCode ?? 502, upstreamResponse.headers),
+        ),
+      );
+      response.on('close', () => upstreamRequest.destroy());
+      incoming.pipe(upstreamRequest.on('error', () => response.destroy()));
     });
-    const platform = owned.use(await startOidcIssuer(url));
+    const platform = resources.use(await startOidcIssuer(url));
     jobToken = await platform.sign({ sub: 'pipeline', project_id: '42' });
     const roles = [{ group: 'admins', role: 'admin' }];
     const redirects = [`${url}/console/`, `http://127.0.0.1:${port}/callback`];
-    owned.use(ofIssuer);
+    resources.use(issuerResources);
     issuer = await (isSoakTest
-      ? startKeycloak(dir, redirects, ofIssuer)
-      : startOidcProvider(redirects, ofIssuer));
+      ? startKeycloak(dir, redirects, issuerResources)
+      : startOidcProvider(redirects, issuerResources));
     const claims = isSoakTest ? KEYCLOAK_CLAIMS : PROVIDER_CLAIMS;
     const people = { issuer, client_id: 'colonnade', ...claims, device: true, roles };
     const rule = {
@@ -73,16 +81,16 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     const [SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE] = [path.join(dir, 'sign-in'), path.join(dir, 'secret')];
     await writeFile(SIGN_IN_FILE, JSON.stringify({ url, people, ci: [rule] }));
     await writeFile(OIDC_CLIENT_SECRET_FILE, 'client-secret\n', { mode: 0o600 });
-    world = owned.use(
+    world = resources.use(
       await startWorld({ env: { SIGN_IN_FILE, OIDC_CLIENT_SECRET_FILE }, kmsEnv: { SIGN_IN_FILE } }),
     );
     apis.push(world.api.url, (await world.startApi()).url);
     const pillar = { tgt_type: 'root', name: 'key', value: SECRET, is_secret: true };
     pid = String(plain(await sendPlain(world.admin, 'POST', '/pillars', pillar)).pid);
-    context = await owned.use(await launchBrowser()).newContext();
+    context = await resources.use(await launchBrowser()).newContext();
     context.setDefaultTimeout(45_000);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   const click = (page: Page, name: string) => page.getByRole('button', { name, exact: true }).click();
   const open = async (address: string) => {
@@ -90,38 +98,42 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await page.goto(address);
     return page;
   };
-  const enterAtIssuer = async (page: Page) => {
+  const signInAtIssuer = async (page: Page) => {
     await page.locator('input[name=login], input[name=username]').fill('ann');
     await page.locator('[name=password]').fill('any');
     await page.locator('[name=password]').press('Enter');
     if (!isSoakTest) await click(page, 'Continue');
   };
-  const revealIn = async (page: Page) => {
+  const revealOnPage = async (page: Page) => {
     await click(page, 'Reveal for 30 s');
     await page.getByText(SECRET).waitFor();
   };
   const options = () => ({ env: { XDG_CONFIG_HOME: dir, BROWSER: '/bin/true' }, cwd: dir });
-  const colonnade = (words: string[], stdin = '') =>
-    runInPipe([process.execPath, cliProgram(), ...words], { ...options(), stdin });
+  const colonnade = (args: string[], stdin = '') =>
+    runInPipe([process.execPath, cliProgram(), ...args], { ...options(), stdin });
   const revealByCommand = async () =>
     assert.match((await colonnade(['pillar', 'reveal', pid])).stdout, new RegExp(SECRET, 'u'));
 
   /** Runs `login` and follows its instructions in the browser. */
-  async function logIn(words: string[], asks: RegExp, act: (found: RegExpExecArray) => Promise<void>) {
+  async function logIn(
+    args: string[],
+    prompt: RegExp,
+    followPrompt: (match: RegExpExecArray) => Promise<void>,
+  ) {
     await context.clearCookies();
-    const child = spawn(process.execPath, [cliProgram(), 'login', '--url', url, ...words], options());
-    owned.defer(() => void child.kill());
-    const ended = once(child, 'close');
+    const child = spawn(process.execPath, [cliProgram(), 'login', '--url', url, ...args], options());
+    resources.defer(() => void child.kill());
+    const closed = once(child, 'close');
     let output = '';
     for (const stream of [child.stdout, child.stderr])
       stream.on('data', (chunk) => {
         output += chunk;
       });
-    await waitFor('the command to ask', () => asks.test(output) || child.exitCode !== null, {
+    await waitFor('the command to ask', () => prompt.test(output) || child.exitCode !== null, {
       limitMs: 45_000,
     });
-    await act(asks.exec(output) ?? assert.fail(output));
-    await ended;
+    await followPrompt(prompt.exec(output) ?? assert.fail(output));
+    await closed;
     assert.match(output, /^Signed in as ann \(admin\) for 8 hours\.$/mu);
     await revealByCommand();
   }
@@ -131,15 +143,15 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     const page = await open(screen);
     await page.getByRole('button', { name: 'Use the token' }).waitFor();
     await click(page, 'Sign in');
-    await enterAtIssuer(page);
-    await revealIn(page);
+    await signInAtIssuer(page);
+    await revealOnPage(page);
     assert.equal(page.url(), screen);
     await page.reload();
-    await revealIn(page);
+    await revealOnPage(page);
     const second = await open(screen);
     await click(second, 'Account of ann');
     await click(second, 'Sign out');
-    for (const one of [page, second]) await one.getByLabel('API token').waitFor();
+    for (const signedOutPage of [page, second]) await signedOutPage.getByLabel('API token').waitFor();
     assert.ok(!JSON.stringify(plain(await world.admin.send('GET', '/tokens'))).includes('"ann"'));
     await second.close();
 
@@ -147,13 +159,13 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     await click(page, 'Use the token');
     await page.getByRole('button', { name: 'Account of bootstrap-admin' }).waitFor();
     await page.reload();
-    await revealIn(page);
+    await revealOnPage(page);
     await page.close();
   });
 
   test('the CLI signs in with the browser', async () => {
     await logIn(['--port', port], /Sign in at (\S+)\n/u, async ([, address = '']) =>
-      enterAtIssuer(await open(address)),
+      signInAtIssuer(await open(address)),
     );
   });
 
@@ -170,14 +182,15 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
           await page.getByText('Confirm Device').waitFor();
           await click(page, 'Continue');
         }
-        await enterAtIssuer(page);
+        await signInAtIssuer(page);
         if (isSoakTest) await click(page, 'Yes');
       },
     );
-    const count = async () => (plain(await world.admin.send('GET', '/tokens')).items as unknown[]).length;
-    const listed = await count();
+    const countTokens = async () =>
+      (plain(await world.admin.send('GET', '/tokens')).items as unknown[]).length;
+    const tokenCount = await countTokens();
     await colonnade(['logout']);
-    assert.equal(await count(), listed - 1);
+    assert.equal(await countTokens(), tokenCount - 1);
   });
 
   test("a job signs in with its platform's token", async () => {
@@ -208,20 +221,22 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
   });
 
   test('an address with an extra slash is reported along with the right one', async () => {
-    const fault = String(await findIssuerFault(`${issuer}/`));
-    assert.ok(fault.includes(`configured as "${issuer}/" but calls itself "${issuer}"`), fault);
+    const problem = String(await findIssuerFault(`${issuer}/`));
+    assert.ok(problem.includes(`configured as "${issuer}/" but calls itself "${issuer}"`), problem);
   });
 
   test('once the issuer stops, health, the metric and new sign-ins name it, and existing ones keep working', async () => {
-    const health = async () => plain(await world.admin.send('GET', '/health')) as HealthReport;
-    const patiently = { limitMs: 90_000, everyMs: 500 };
-    const works = async () =>
-      (await health()).issuers?.some((one) => one.issuer === issuer && one.fault === null);
-    await waitFor('a working issuer', works, patiently);
-    await ofIssuer.disposeAsync();
+    const fetchHealth = async () => plain(await world.admin.send('GET', '/health')) as HealthReport;
+    const longWait = { limitMs: 90_000, everyMs: 500 };
+    const isIssuerHealthy = async () =>
+      (await fetchHealth()).issuers?.some(
+        (candidate) => candidate.issuer === issuer && candidate.fault === null,
+      );
+    await waitFor('a working issuer', isIssuerHealthy, longWait);
+    await issuerResources.disposeAsync();
     const cause = /^crypto-kms on \S+, pillar-api on \S+: cannot fetch \S+ \(ECONNREFUSED\)/u;
-    const findProblem = async () => (await health()).problems.find(({ detail }) => cause.test(detail));
-    const { urgency, title } = await waitFor('the problem', findProblem, patiently);
+    const findProblem = async () => (await fetchHealth()).problems.find(({ detail }) => cause.test(detail));
+    const { urgency, title } = await waitFor('the problem', findProblem, longWait);
     assert.deepEqual([urgency, title], ['now', `Sign-in through ${issuer} fails`]);
     const headers = { authorization: `Bearer ${world.adminToken}` };
     const metrics = await (await fetch(`${world.api.url}/metrics`, { headers })).text();
@@ -233,11 +248,11 @@ describe(`sign-in with ${isSoakTest ? 'Keycloak' : 'oidc-provider'}`, { skip, ti
     });
     // The problem may have come from the other instance's check.
     const findRefusal = async () => {
-      await health();
-      const answer = await world.admin.send('GET', `/sign-in?${query}`);
-      return answer.status === 200 ? undefined : answer;
+      await fetchHealth();
+      const response = await world.admin.send('GET', `/sign-in?${query}`);
+      return response.status === 200 ? undefined : response;
     };
-    const refusal = await waitFor('a refused sign-in', findRefusal, patiently);
+    const refusal = await waitFor('a refused sign-in', findRefusal, longWait);
     assert.equal(refusal.status, 503);
     assert.match(String(plain(refusal).detail), /cannot read the OpenID configuration .*\(ECONNREFUSED\)/u);
     await revealByCommand();

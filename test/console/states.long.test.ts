@@ -10,17 +10,17 @@ import { testPillars } from './pillars-suite.ts';
 import { testProposals } from './proposals-suite.ts';
 
 describe('the console on an initially empty estate', { skip: withoutBrowser }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let world: TestStack;
   let tab: Tab;
   before(async () => {
-    world = owned.use(await stackForTests());
-    tab = await openTab(owned.use(await launchBrowser()), world.stack.api.url);
+    world = resources.use(await stackForTests());
+    tab = await openTab(resources.use(await launchBrowser()), world.stack.api.url);
     await tab.signIn(world.stack.secrets.adminToken, 'minions');
     await tab.sees('No minions yet');
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('each screen of an empty estate says what to do', async () => {
     for (const [screen, text] of Object.entries({
@@ -43,7 +43,7 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
 
   test('a loading screen keeps its title and columns, and offers a retry after an error', async () => {
     const { page } = tab;
-    for (const [screen, route, what, kept] of [
+    for (const [screen, route, subject, remainingText] of [
       [SHOP, '/explain', 'this minion', /^shop-1.example.*Pillar.*Value/su],
       ['minions', '/minions', 'the minions', /^Minions.*Collections/su],
       ['collections', '/collections', 'the collections', /^Collections/u],
@@ -51,16 +51,16 @@ describe('the console on an initially empty estate', { skip: withoutBrowser }, (
       ['proposals', '/proposals', 'the proposals', /^Proposals/u],
       ['activity', '/audit', 'the activity', /^Activity/u],
     ] as const) {
-      const cut = Promise.withResolvers<void>();
+      const abortGate = Promise.withResolvers<void>();
       await page.route(
         ({ pathname }) => pathname.endsWith(route),
-        (held) => cut.promise.then(() => held.abort()),
+        (heldRoute) => abortGate.promise.then(() => heldRoute.abort()),
       );
       await tab.go(screen);
-      await page.getByLabel(`Loading ${what}`).waitFor();
-      assert.match((await page.textContent('main')) ?? '', kept);
-      cut.resolve();
-      await tab.sees(`Could not load ${what}`);
+      await page.getByLabel(`Loading ${subject}`).waitFor();
+      assert.match((await page.textContent('main')) ?? '', remainingText);
+      abortGate.resolve();
+      await tab.sees(`Could not load ${subject}`);
       await tab.button('Try again now').waitFor();
       await page.unrouteAll({ behavior: 'wait' });
     }

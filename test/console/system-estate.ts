@@ -19,8 +19,8 @@ export type System = Awaited<ReturnType<typeof startSystem>>;
 
 /** Starts an empty installation with an exchange, an audit webhook, and a port for a cluster's audit records. */
 export async function startSystem() {
-  await using started = new AsyncDisposableStack();
-  const { path: dir } = started.use(await tempDir('system'));
+  await using setup = new AsyncDisposableStack();
+  const { path: dir } = setup.use(await tempDir('system'));
   /** The status with which each webhook responds, and the bodies that the subscriber's has accepted. */
   const receiver = { audit: 200, events: 500, accepted: [] as string[] };
   const server = createServer(async (incoming, response) => {
@@ -29,7 +29,7 @@ export async function startSystem() {
     if (!isAudit && receiver.events < 300) receiver.accepted.push(body);
     response.writeHead(isAudit ? receiver.audit : receiver.events).end();
   }).listen(0, '127.0.0.1');
-  started.defer(() => void server.close().closeAllConnections());
+  setup.defer(() => void server.close().closeAllConnections());
   await once(server, 'listening');
   const origin = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
   const write = async (name: string, content: string) => {
@@ -44,7 +44,7 @@ export async function startSystem() {
   const ca = makeCa(dir, 'ingest');
   const { cert, key } = ca.issue('ingest', { names: ['IP:127.0.0.1'] });
   const ingest = { port: await freePort(), token: crypto.randomUUID() };
-  const world = started.use(
+  const world = setup.use(
     await stackForTests({
       exchangePort: 0,
       auditWebhookFile: await write('webhook.kubeconfig', JSON.stringify(kubeconfig)),
@@ -60,7 +60,7 @@ export async function startSystem() {
     }),
   );
   const { admin, register } = outsideOf(world.stack);
-  const owned = started.move();
+  const resources = setup.move();
   return {
     world,
     admin,
@@ -98,7 +98,7 @@ export async function startSystem() {
     },
     /** Sends records as the API server of the cluster `prod` would. Each is a user, a verb, a resource and a name. */
     async sendFromCluster(records: readonly (readonly [string, string, string, string])[]) {
-      const at = new Date().toISOString().replace('Z', '000Z');
+      const timestamp = new Date().toISOString().replace('Z', '000Z');
       const items = records.map(([username, verb, resource, name]) => ({
         level: 'Metadata',
         auditID: crypto.randomUUID(),
@@ -108,34 +108,34 @@ export async function startSystem() {
         user: { username },
         objectRef: { resource, name },
         responseStatus: { code: 200 },
-        requestReceivedTimestamp: at,
-        stageTimestamp: at,
+        requestReceivedTimestamp: timestamp,
+        stageTimestamp: timestamp,
       }));
       const headers = { authorization: `Bearer ${ingest.token}`, 'content-type': 'application/json' };
-      const sent = request(`https://127.0.0.1:${ingest.port}/clusters/prod`, {
+      const clientRequest = request(`https://127.0.0.1:${ingest.port}/clusters/prod`, {
         method: 'POST',
         ca: ca.cert,
         headers,
       });
-      sent.end(JSON.stringify({ kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items }));
-      const [response] = await once(sent, 'response');
+      clientRequest.end(JSON.stringify({ kind: 'EventList', apiVersion: 'audit.k8s.io/v1', items }));
+      const [response] = await once(clientRequest, 'response');
       if (response.statusCode !== 200) throw new Error(await text(response));
       response.resume();
     },
     /** Starts tls-rotator on a cluster of two nodes, and replaces the CA. The first node then stays stopped for ten minutes. */
     async beginRotation() {
-      const plane = owned.use(await startControlPlane({ count: 2, standIn: true }));
+      const plane = resources.use(await startControlPlane({ count: 2, standIn: true }));
       const { nats, secrets } = world.stack;
       const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: secrets.busNkeys['tls-rotator'].seed };
       const env = { ...plane.env, ...bus, LEASE_MS: '15000' };
       const rotator = await startRotatorProcess(plane.kubeconfig, { dir, env });
       // A graceful stop would wait for the node.
-      owned.defer(() => rotator.kill());
+      resources.defer(() => rotator.kill());
       await plane.cluster.apply('common-tls', plane.spec({ restart: { minimumWaitSeconds: 600 } }));
       await plane.cluster.until('common-tls', 'Ready', 'True Rotated');
       await plane.cluster.setSecret('ingress', plane.newMaterial('second'));
       return rotator;
     },
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

@@ -21,9 +21,9 @@ test('traffic is the growth of a counter within a minute, and a new process is n
 });
 
 const SINCE = '2026-03-01T10:00:00Z';
-const rotation = (
+const buildReport = (
   conditions: Record<string, 'True' | 'False'>,
-  more: Partial<TlsReport> = {},
+  overrides: Partial<TlsReport> = {},
 ): TlsReport => ({
   name: 'common',
   paused: false,
@@ -40,19 +40,19 @@ const rotation = (
   targets: {},
   failures: [],
   nodes: [],
-  ...more,
+  ...overrides,
 });
 
 test('a rotation is up to date only if it is ready under its current spec', () => {
-  const told = [
-    rotation({ Ready: 'True' }),
-    rotation({ Ready: 'True' }, { observed_generation: 1 }),
-    rotation({}),
-    rotation({ Ready: 'False' }),
-    rotation({ Ready: 'False' }, { paused: true }),
-    rotation({ Ready: 'True', Degraded: 'True' }),
-  ].map((one) => describeRotation(one).text);
-  assert.deepEqual(told, [
+  const descriptions = [
+    buildReport({ Ready: 'True' }),
+    buildReport({ Ready: 'True' }, { observed_generation: 1 }),
+    buildReport({}),
+    buildReport({ Ready: 'False' }),
+    buildReport({ Ready: 'False' }, { paused: true }),
+    buildReport({ Ready: 'True', Degraded: 'True' }),
+  ].map((report) => describeRotation(report).text);
+  assert.deepEqual(descriptions, [
     'Up to date',
     'Not checked yet',
     'Not checked yet',
@@ -63,9 +63,9 @@ test('a rotation is up to date only if it is ready under its current spec', () =
 });
 
 test('a node that finished an earlier rollout is not done with the current one', () => {
-  const told = (rotated: 'True' | 'False', finished_at: string) =>
-    describeNode(rotation({ APIServersRotated: rotated }), { phase: 'Done', finished_at }).text;
-  assert.equal(told('False', '2026-01-01T10:00:00Z'), 'Unchanged so far');
-  assert.equal(told('False', '2026-03-01T10:01:00Z'), 'Done');
-  assert.equal(told('True', '2026-01-01T10:00:00Z'), 'Done');
+  const describeFinishedNode = (rotated: 'True' | 'False', finished_at: string) =>
+    describeNode(buildReport({ APIServersRotated: rotated }), { phase: 'Done', finished_at }).text;
+  assert.equal(describeFinishedNode('False', '2026-01-01T10:00:00Z'), 'Unchanged so far');
+  assert.equal(describeFinishedNode('False', '2026-03-01T10:01:00Z'), 'Done');
+  assert.equal(describeFinishedNode('True', '2026-01-01T10:00:00Z'), 'Done');
 });

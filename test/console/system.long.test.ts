@@ -18,15 +18,16 @@ import { addUser, GATE, MASTER, writeHook } from './estate.ts';
 import { keyboardOf } from './keyboard.ts';
 import { type System, startSystem } from './system-estate.ts';
 
-const withoutNodes = (await skipWithoutKube()) || skipWithoutNodes();
+const nodesSkipReason = (await skipWithoutKube()) || skipWithoutNodes();
 
 describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let system: System;
   let tab: Tab;
   const { tabTo, press, activate } = keyboardOf(() => tab);
   const box = (name: string) => tab.page.locator(`.box-${name}`);
-  const boxSays = (name: string, text: string | RegExp) => box(name).filter({ hasText: text }).waitFor();
+  const waitForBoxText = (name: string, text: string | RegExp) =>
+    box(name).filter({ hasText: text }).waitFor();
   const follow = async (name: string | RegExp) => {
     await tabTo(tab.page.locator('main').getByRole('link', { name }).first());
     await press('Enter');
@@ -34,13 +35,13 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
   const signInAsAdmin = (screen: string) => tab.signIn(system.world.stack.secrets.adminToken, screen);
 
   before(async () => {
-    system = owned.use(await startSystem());
-    tab = await openTab(owned.use(await launchBrowser()), system.world.stack.api.url);
+    system = resources.use(await startSystem());
+    tab = await openTab(resources.use(await launchBrowser()), system.world.stack.api.url);
     tab.page.setDefaultTimeout(90_000);
     await signInAsAdmin('');
   });
   afterEach(() => assert.deepEqual(tab.faults.splice(0), []));
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('an empty installation offers the first step, and says how to add what is missing', async () => {
     await tab.sees('colonnade master create NAME');
@@ -55,9 +56,9 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
       'nats',
       'redis',
     ])
-      await boxSays(name, 'Working');
-    await boxSays('masters', 'Not set up');
-    await boxSays('tls-rotator', 'Not running');
+      await waitForBoxText(name, 'Working');
+    await waitForBoxText('masters', 'Not set up');
+    await waitForBoxText('tls-rotator', 'Not running');
     await follow(/^tls-rotator/u);
     await tab.sees('colonnade start --kubeconfig FILE');
     await tab.go('activity?show=deleted');
@@ -67,12 +68,12 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
   test('a master is unknown until it gets a pillar, and its requests are counted', async () => {
     const bridge = system.world.bridge(await system.world.addMaster(MASTER));
     await tab.go('system');
-    await boxSays('masters', 'Unknown');
-    await boxSays('pillar-merger', /Working0 requests$/u);
+    await waitForBoxText('masters', 'Unknown');
+    await waitForBoxText('pillar-merger', /Working0 requests$/u);
     for (const minionId of ['shop-1.example', 'db-1.example'])
       await bridge.ask({ minionId, pillarenv: 'auto' });
-    await boxSays('pillar-merger', '2 requests +2');
-    await boxSays('masters', 'Working');
+    await waitForBoxText('pillar-merger', '2 requests +2');
+    await waitForBoxText('masters', 'Working');
     await tab.page.locator('.from-masters.moving').waitFor();
     assert.equal(await tab.page.evaluate('document.getAnimations().length'), 0, 'motion is reduced');
     assert.deepEqual(await findFlaws(tab.page), []);
@@ -116,7 +117,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
   test('the diagram leads to a dead letter', async () => {
     await system.addDeadLetters(['first']);
     await tab.go('system');
-    await boxSays('exchange', 'Needs attention');
+    await waitForBoxText('exchange', 'Needs attention');
     await follow(/^Exchange/u);
     await follow('Open billing');
     await tab.button('Redeliver first').waitFor();
@@ -147,16 +148,16 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     await writeHook(system.world, 'echo "slow today" >&2; exit 40', 'policy-generation-started/10-cmdb');
     await writeHook(system.world, 'test "$RUDDER_NODE_ID" != db-1.example', GATE);
     await tab.go('system/generations');
-    const last = async () => (await system.admin('GET /generations/current')).last;
+    const fetchLastGeneration = async () => (await system.admin('GET /generations/current')).last;
     for (const [name, all] of [
       ['Update policies', false],
       ['Regenerate all policies', true],
     ] as const) {
-      const before = await last();
-      const sent = tab.page.waitForRequest((one) => one.method() === 'POST');
+      const before = await fetchLastGeneration();
+      const postRequest = tab.page.waitForRequest((request) => request.method() === 'POST');
       await activate(name);
-      assert.deepEqual((await sent).postDataJSON(), { all });
-      await eventually('the generation', async () => (await last()) !== before);
+      assert.deepEqual((await postRequest).postDataJSON(), { all });
+      await eventually('the generation', async () => (await fetchLastGeneration()) !== before);
     }
     await tab.page.locator('.event.soon', { hasText: 'got a warning from' }).first().waitFor();
     await tab.page.locator('.event.failed', { hasText: 'generate' }).first().getByRole('button').click();
@@ -168,7 +169,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
 
   test("routine records stay out of Overview and Notable, and a cluster's are labeled", async () => {
     const inventory = { master: MASTER, minion_id: 'shop-1.example', hostname: 'shop-1' };
-    for (let sent = 0; sent < 10; sent++) await system.admin('POST /inventories', inventory);
+    for (let i = 0; i < 10; i++) await system.admin('POST /inventories', inventory);
     await system.sendFromCluster([
       ['system:kube-scheduler', 'update', 'leases', 'kube-scheduler'],
       ['admin', 'update', 'ingresstlses', 'common-tls'],
@@ -194,10 +195,10 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
 
   test('a failing audit webhook shows its last error, while the log keeps working', async () => {
     await tab.go('system');
-    await boxSays('audit-webhook', 'Working');
+    await waitForBoxText('audit-webhook', 'Working');
     system.receiver.audit = 503;
-    await boxSays('audit-webhook', /Needs attention|Urgent problem/u);
-    await boxSays('audit-log', 'Working');
+    await waitForBoxText('audit-webhook', /Needs attention|Urgent problem/u);
+    await waitForBoxText('audit-log', 'Working');
     await follow(/^Audit webhook/u);
     await tab.sees(/Last error: .*503/u);
     system.receiver.audit = 200;
@@ -215,7 +216,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     await tab.sees('Your role does not cover the state of the installation');
   });
 
-  test('a rotation is shown node by node, until tls-rotator dies', { skip: withoutNodes }, async () => {
+  test('a rotation is shown node by node, until tls-rotator dies', { skip: nodesSkipReason }, async () => {
     const rotator = await system.beginRotation();
     await signInAsAdmin('health');
     await follow('The rotation of common-tls is in progress');
@@ -226,7 +227,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
     assert.deepEqual(await findFlaws(tab.page), []);
     await rotator.kill();
     await tab.go('system');
-    await boxSays('tls-rotator', 'Not responding');
+    await waitForBoxText('tls-rotator', 'Not responding');
   });
 
   test("the API's reference has the console's font", async () => {
@@ -238,7 +239,7 @@ describe('the System screen', { skip: withoutBrowser, timeout: 900_000 }, () => 
   test('without pillar-merger, Redis and the masters are unknown', async () => {
     await signInAsAdmin('system');
     await system.world.stack.mergers[0]?.kill('SIGKILL');
-    await boxSays('pillar-merger', 'Not responding');
-    for (const name of ['redis', 'masters']) await boxSays(name, 'Unknown');
+    await waitForBoxText('pillar-merger', 'Not responding');
+    for (const name of ['redis', 'masters']) await waitForBoxText(name, 'Unknown');
   });
 });

@@ -7,11 +7,13 @@ import { OPERATIONS } from '@colonnade/contracts';
 const APP = path.join(import.meta.dirname, '../../packages/console/app');
 
 test('the console sends every write that can be proposed through `write`, and no other', () => {
-  const reviewable = new Set<string>(OPERATIONS.filter((one) => one.reviewable).map(({ name }) => name));
+  const reviewable = new Set<string>(
+    OPERATIONS.filter((operation) => operation.reviewable).map(({ name }) => name),
+  );
   const calls = globSync('**/*.{ts,tsx}', { cwd: APP }).flatMap((file) => [
     ...readFileSync(path.join(APP, file), 'utf8').matchAll(/\b(call|write)\(\s*'([A-Z]+ [^']+)'(.*)/gu),
   ]);
-  assert.ok(calls.some(([, how]) => how === 'write'));
-  for (const [, how, name = '', rest = ''] of calls)
-    assert.equal(how, reviewable.has(name) && !rest.includes('dry_run: true') ? 'write' : 'call', name);
+  assert.ok(calls.some(([, callee]) => callee === 'write'));
+  for (const [, callee, name = '', rest = ''] of calls)
+    assert.equal(callee, reviewable.has(name) && !rest.includes('dry_run: true') ? 'write' : 'call', name);
 });

@@ -33,7 +33,7 @@ podman() {
 }
 build() { podman build --isolation chroot --network host --pull=never --format docker "$@"; }`;
 
-const BASES = `DEBOOTSTRAP_DIR=$TOOLS/root/usr/share/debootstrap "$TOOLS/root/usr/sbin/debootstrap" \\
+const BUILD_BASES_SCRIPT = `DEBOOTSTRAP_DIR=$TOOLS/root/usr/share/debootstrap "$TOOLS/root/usr/sbin/debootstrap" \\
   --variant=minbase bookworm debian "$MIRROR"
 rm -r debian/var/cache/apt/archives/*.deb debian/var/lib/apt/lists/*
 install -D -m 644 ${TRUSTED_CAS} debian${TRUSTED_CAS}
@@ -62,7 +62,7 @@ END
 build --tag ${IMAGES.servers} servers
 podman save --output "$OUT/servers.tar" ${IMAGES.servers}`;
 
-const COLONNADE = `podman load --input "$BASES/bases.tar"
+const BUILD_COLONNADE_SCRIPT = `podman load --input "$BASES/bases.tar"
 build --tag ${IMAGES.colonnade} "$CHECKOUT"
 podman save --output "$OUT/colonnade.tar" ${IMAGES.colonnade}`;
 
@@ -88,14 +88,14 @@ async function readPackageSources() {
 /** Builds the Dockerfile's base images and the servers' image once, and returns their folder in the tools cache. */
 export async function buildBases(): Promise<string> {
   const sources = await readPackageSources();
-  const inputs = [BASES, sources, PINS.map(folderOf), await readFile(TRUSTED_CAS, 'utf8')];
+  const inputs = [BUILD_BASES_SCRIPT, sources, PINS.map(folderOf), await readFile(TRUSTED_CAS, 'utf8')];
   const key = hash('sha256', JSON.stringify(inputs)).slice(0, 16);
   const dir = path.join(toolsCache(process.env), `base-images-${key}-${process.arch}`);
-  await installOnce(dir, async (partial) => {
+  await installOnce(dir, async (partialDir) => {
     console.error('colonnade: building the base images ...');
-    await using work = await tempDir('bases');
-    await packRuntime(path.join(work.path, 'runtime.tar.gz'), PINS, console.error);
-    await runWithPodman(BASES, work.path, { ...sources, OUT: partial });
+    await using workDir = await tempDir('bases');
+    await packRuntime(path.join(workDir.path, 'runtime.tar.gz'), PINS, console.error);
+    await runWithPodman(BUILD_BASES_SCRIPT, workDir.path, { ...sources, OUT: partialDir });
   });
   return dir;
 }
@@ -107,7 +107,7 @@ export async function buildBases(): Promise<string> {
 export async function buildImages(dir: string): Promise<string[]> {
   const bases = await buildBases();
   console.error('colonnade: building the Dockerfile ...');
-  await using work = await tempDir('build');
-  await runWithPodman(COLONNADE, work.path, { BASES: bases, CHECKOUT: checkout, OUT: dir });
+  await using workDir = await tempDir('build');
+  await runWithPodman(BUILD_COLONNADE_SCRIPT, workDir.path, { BASES: bases, CHECKOUT: checkout, OUT: dir });
   return [path.join(dir, 'colonnade.tar'), path.join(bases, 'servers.tar')];
 }

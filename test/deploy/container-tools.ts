@@ -19,9 +19,9 @@ export function skipWithoutContainerTools(): false | string {
  */
 export async function unpackContainerTools(): Promise<string> {
   const dir = path.join(toolsCache(process.env), `container-tools-debian-${process.arch}`);
-  await installOnce(dir, async (partial) => {
+  await installOnce(dir, async (partialDir) => {
     console.error(`colonnade: ${PACKAGES.join(', ')} from Debian ...`);
-    await installDebian('podman', PACKAGES, partial, process.env);
+    await installDebian('podman', PACKAGES, partialDir, process.env);
   });
   return dir;
 }

@@ -64,15 +64,15 @@ printf first | colonnade pillar create password --root --secret`);
   });
 
   test('everything comes back after the engine restarts', async () => {
-    const readStarts = async () =>
+    const readStartTimes = async () =>
       (await host.sh(`docker inspect --format '{{.State.StartedAt}}' $(docker ps --quiet)`))
         .trim()
         .split('\n');
-    const earlier = await readStarts();
+    const earlier = await readStartTimes();
     await host.sh('systemctl restart docker');
     await site.untilSaltGets('first');
     await site.untilRuns('colonnade doctor');
-    const later = await readStarts();
+    const later = await readStartTimes();
     assert.equal(later.filter((start) => !earlier.includes(start)).length, earlier.length);
   });
 });

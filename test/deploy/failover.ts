@@ -20,15 +20,15 @@ type Minions = { minion_id: string }[];
 type Generation = { id: string; refresh?: string; updated: Minions; failed: Minions };
 
 export function findLeader(runners: readonly Host[]): Promise<Host> {
-  const leads = async (host: Host) => {
+  const pickIfLeader = async (host: Host) => {
     const metrics = await (await fetch(`http://${host.address}:8086/metrics`)).text();
     return /^colonnade_hook_runner_leads\S* 1$/mu.test(metrics) ? host : [];
   };
-  return waitFor('a leader', async () => (await Promise.all(runners.map(leads))).flat()[0], PATIENTLY);
+  return waitFor('a leader', async () => (await Promise.all(runners.map(pickIfLeader))).flat()[0], PATIENTLY);
 }
 
 /** Returns a function that reads from one host's API, which is cheaper than running the CLI. */
-async function readerOf({ operator }: Site, host: Host) {
+async function createApiReader({ operator }: Site, host: Host) {
   const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const headers = { authorization: `Bearer ${token.trim()}` };
@@ -36,12 +36,12 @@ async function readerOf({ operator }: Site, host: Host) {
     waitFor(
       path,
       async () => {
-        const [answer] = await once(
+        const [response] = await once(
           https.get(`https://${host.address}:8443${path}`, { ca, headers }),
           'response',
         );
-        const body = await json(answer);
-        assert.equal(answer.statusCode, 200, JSON.stringify(body));
+        const body = await json(response);
+        assert.equal(response.statusCode, 200, JSON.stringify(body));
         return body as Body;
       },
       PATIENTLY,
@@ -53,25 +53,25 @@ async function readerOf({ operator }: Site, host: Host) {
  * @returns a function that finishes the search and asserts that it has no gaps or duplicates
  */
 export async function beginAuditSearch(site: Site, survivor: Host) {
-  const get = await readerOf(site, survivor);
-  const pageAfter = (cursor: string | null) =>
+  const get = await createApiReader(site, survivor);
+  const fetchPage = (cursor: string | null) =>
     get<Page<{ audit_id: string }>>(
       `/audit?kind=change&limit=2${cursor ? `&cursor=${encodeURIComponent(cursor)}` : ''}`,
     );
-  async function idsFrom({ items, next_cursor }: Page<{ audit_id: string }>): Promise<string[]> {
+  async function collectIds({ items, next_cursor }: Page<{ audit_id: string }>): Promise<string[]> {
     const ids = items.map(({ audit_id }) => audit_id);
-    return next_cursor === null ? ids : [...ids, ...(await idsFrom(await pageAfter(next_cursor)))];
+    return next_cursor === null ? ids : [...ids, ...(await collectIds(await fetchPage(next_cursor)))];
   }
-  const first = await pageAfter(null);
-  assert.ok(first.next_cursor);
-  const all = await idsFrom(first);
+  const firstPage = await fetchPage(null);
+  assert.ok(firstPage.next_cursor);
+  const allIds = await collectIds(firstPage);
   return {
-    assertFinishes: async () => assert.deepEqual(await idsFrom(first), all),
+    assertFinishes: async () => assert.deepEqual(await collectIds(firstPage), allIds),
     async assertStillFound() {
-      const found = await idsFrom(await pageAfter(null));
+      const currentIds = await collectIds(await fetchPage(null));
       assert.deepEqual(
-        found.filter((id) => all.includes(id)),
-        all,
+        currentIds.filter((id) => allIds.includes(id)),
+        allIds,
       );
     },
   };
@@ -83,49 +83,59 @@ export async function beginAuditSearch(site: Site, survivor: Host) {
  */
 export async function prepareTakeover(site: Site, standby: Host) {
   const { operator } = site;
-  const get = await readerOf(site, standby);
-  const at = (minion: string) => `--master salt-north --minion ${minion}`;
-  async function generationsAfter(id = ''): Promise<Generation[]> {
+  const get = await createApiReader(site, standby);
+  const formatMinionFlags = (minion: string) => `--master salt-north --minion ${minion}`;
+  async function listGenerationsAfter(id = ''): Promise<Generation[]> {
     const { items } = await get<Page<{ id: string }>>('/generations');
     return await Promise.all(
-      items.filter((one) => one.id > id).map((one) => get<Generation>(`/generations/${one.id}`)),
+      items
+        .filter((generation) => generation.id > id)
+        .map((generation) => get<Generation>(`/generations/${generation.id}`)),
     );
   }
-  const has = (minions: Minions, id: string) => minions.some(({ minion_id }) => minion_id === id);
-  const untilGeneration = (what: string, isIt: (one: Generation) => boolean, after?: string) =>
-    waitFor(what, async () => (await generationsAfter(after)).find(isIt), PATIENTLY);
-  const served = async () => (await compileInSalt(operator, 'salt-north', 'served')).motd;
+  const hasMinion = (minions: Minions, id: string) => minions.some(({ minion_id }) => minion_id === id);
+  const waitForGeneration = (
+    description: string,
+    predicate: (generation: Generation) => boolean,
+    after?: string,
+  ) => waitFor(description, async () => (await listGenerationsAfter(after)).find(predicate), PATIENTLY);
+  const fetchServedMotd = async () => (await compileInSalt(operator, 'salt-north', 'served')).motd;
 
   await operator.run(`colonnade deploy master salt-north; colonnade master set salt-north --serve generation
 colonnade minion set salt-east kept
 for minion in changed doomed served; do colonnade minion set salt-north $minion; done
-colonnade pillar create motd ${at('served')} --value accepted`);
-  await waitFor('the accepted pillar', async () => (await served()) === 'accepted', PATIENTLY);
-  await operator.run(`colonnade pillar set motd ${at('served')} --value refused`);
-  const last = await untilGeneration('the refusal', ({ failed }) => has(failed, 'served'));
+colonnade pillar create motd ${formatMinionFlags('served')} --value accepted`);
+  await waitFor('the accepted pillar', async () => (await fetchServedMotd()) === 'accepted', PATIENTLY);
+  await operator.run(`colonnade pillar set motd ${formatMinionFlags('served')} --value refused`);
+  const refusedGeneration = await waitForGeneration('the refusal', ({ failed }) =>
+    hasMinion(failed, 'served'),
+  );
 
   /**
    * Call this at the moment the host is lost.
    * @returns how many milliseconds each duty took to resume
    */
-  async function untilResumed() {
+  async function waitUntilResumed() {
     const lostAtMs = Date.now();
-    const timeOf = (step: Promise<unknown>) => step.then(() => Date.now() - lostAtMs);
-    const leads = findLeader([standby]);
+    const measureResumeMs = (step: Promise<unknown>) => step.then(() => Date.now() - lostAtMs);
+    const leaderElected = findLeader([standby]);
     // A write that fails during the failover may still have been stored.
     const changed = site.untilRuns(
-      `colonnade pillar get motd ${at('changed')} || colonnade pillar create motd ${at('changed')} --value new`,
+      `colonnade pillar get motd ${formatMinionFlags('changed')} || colonnade pillar create motd ${formatMinionFlags('changed')} --value new`,
     );
-    const canStart = Promise.all([leads, changed]);
-    const isRefresh = ({ updated, refresh }: Generation) => has(updated, 'changed') && refresh === 'notified';
+    const canStart = Promise.all([leaderElected, changed]);
+    const isRefresh = ({ updated, refresh }: Generation) =>
+      hasMinion(updated, 'changed') && refresh === 'notified';
     const [lead, writes, generations, hooks, refreshes] = await Promise.all(
       [
-        leads,
+        leaderElected,
         changed,
-        leads.then(async () => assert.equal(await waitFor('a served pillar', served, PATIENTLY), 'accepted')),
+        leaderElected.then(async () =>
+          assert.equal(await waitFor('a served pillar', fetchServedMotd, PATIENTLY), 'accepted'),
+        ),
         canStart.then(() => waitFor('a hook on the standby', () => standby.sh(`cat ${HOOK_LOG}`), PATIENTLY)),
-        canStart.then(() => untilGeneration('the refresh', isRefresh, last.id)),
-      ].map(timeOf),
+        canStart.then(() => waitForGeneration('the refresh', isRefresh, refusedGeneration.id)),
+      ].map(measureResumeMs),
     );
     return { writes, lead, hooks, refreshes, 'served generations': generations };
   }
@@ -133,18 +143,20 @@ colonnade pillar create motd ${at('served')} --value accepted`);
   async function assertNothingLost(): Promise<void> {
     await operator.refused('colonnade minion delete salt-east kept --yes', /10-veto refused/u);
     await operator.run('colonnade minion delete salt-north doomed --yes');
-    const updated = (await generationsAfter(last.id)).flatMap((one) => one.updated);
+    const updated = (await listGenerationsAfter(refusedGeneration.id)).flatMap(
+      (generation) => generation.updated,
+    );
     assert.deepEqual(
       updated.map(({ minion_id }) => minion_id),
       ['changed'],
     );
-    assert.equal(await served(), 'accepted');
+    assert.equal(await fetchServedMotd(), 'accepted');
 
     await operator.run(`for minion in changed served; do
-  colonnade pillar delete motd ${at('$minion')} --yes; colonnade minion delete salt-north $minion --yes
+  colonnade pillar delete motd ${formatMinionFlags('$minion')} --yes; colonnade minion delete salt-north $minion --yes
 done
 colonnade master delete salt-north --yes; rm -r secrets/masters/salt-north`);
   }
 
-  return { untilResumed, assertNothingLost };
+  return { untilResumed: waitUntilResumed, assertNothingLost };
 }

@@ -37,7 +37,7 @@ export type Hosts = AsyncDisposable & {
 };
 
 /** Waits for every host, even if one fails. */
-async function onAll(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<void> {
+async function runOnAllHosts(hosts: readonly Host[], step: 'boot' | 'destroy'): Promise<void> {
   const steps = hosts.map((host) => host[step]());
   await Promise.allSettled(steps);
   await Promise.all(steps);
@@ -54,13 +54,13 @@ export async function startHosts(
   withheld: readonly string[] = [],
   controllers: readonly string[] = [],
 ): Promise<Hosts> {
-  await using started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir('hosts')).path;
-  const network = started.use(await startNetwork(count));
+  await using setup = new AsyncDisposableStack();
+  const dir = setup.use(await tempDir('hosts')).path;
+  const network = setup.use(await startNetwork(count));
   const [key, programs] = [path.join(dir, 'key'), path.join(dir, 'programs')];
-  const mounts = Object.entries(await lendPrograms(programs, withheld)).flatMap(([place, folder]) => [
+  const mounts = Object.entries(await lendPrograms(programs, withheld)).flatMap(([mountPoint, folder]) => [
     folder,
-    place,
+    mountPoint,
   ]);
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', key]);
   await writeFile(`${key}.known`, `* ${await readFile(`${key}.pub`, 'utf8')}`);
@@ -119,8 +119,8 @@ export async function startHosts(
     create(3),
     ...Array.from({ length: count - 3 }, (_, index) => create(4 + index)),
   ] as const;
-  started.defer(() => onAll(all, 'destroy'));
-  await onAll(all, 'boot');
-  const kept = started.move();
-  return { all, ssh, gateway: network.gateway, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  setup.defer(() => runOnAllHosts(all, 'destroy'));
+  await runOnAllHosts(all, 'boot');
+  const resources = setup.move();
+  return { all, ssh, gateway: network.gateway, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }

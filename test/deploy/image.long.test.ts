@@ -58,7 +58,7 @@ describe('the image', { skip }, () => {
     );
     // The test servers stand in for third-party images.
     const servers = { ...(await lendPrograms(operator.at('bin'))), '/opt/bin': operator.at('bin') };
-    const start = async ([name, { user, entrypoint, volumes }]: [string, Service], lent = {}) => {
+    const start = async ([name, { user, entrypoint, volumes }]: [string, Service], extraMounts = {}) => {
       const mounts = Object.fromEntries(
         volumes.map(({ source, target }) => [target, operator.at(`out/${host}${source}`)]),
       );
@@ -69,7 +69,7 @@ describe('the image', { skip }, () => {
         command: entrypoint,
         user,
         env,
-        mounts: { ...mounts, ...lent },
+        mounts: { ...mounts, ...extraMounts },
       });
       containers.use(
         await startChild({
@@ -79,27 +79,28 @@ describe('the image', { skip }, () => {
         }),
       );
     };
-    const isOurs = ([, service]: [string, Service]) => service.image === 'colonnade:test';
-    for (const service of services.filter((one) => !isOurs(one))) await start(service, servers);
+    const isColonnadeService = ([, service]: [string, Service]) => service.image === 'colonnade:test';
+    for (const service of services.filter((candidate) => !isColonnadeService(candidate)))
+      await start(service, servers);
     await operator.run('colonnade deploy provision');
-    for (const service of services.filter(isOurs)) await start(service);
+    for (const service of services.filter(isColonnadeService)) await start(service);
 
     const login = `export COLONNADE_URL=https://${host}:8443 COLONNADE_CA_FILE=secrets/ca.crt COLONNADE_TOKEN_FILE=secrets/admin-token`;
-    const until = (line: string) =>
+    const retryCommand = (line: string) =>
       waitFor(line, () => operator.run(`${login}; ${line} || { tail -n 3 *.log; false; }`), {
         limitMs: 120_000,
         everyMs: 1000,
       });
-    await until(
+    await retryCommand(
       '{ printf s3cret | colonnade pillar create password --root --secret || true; } && colonnade pillar reveal password --root | grep s3cret',
     );
     for (const port of [8082, 8083, 8084, 8086])
       await waitFor(`port ${port}`, async () => (await fetch(`http://${host}:${port}/readyz`)).ok, {
         limitMs: 60_000,
       });
-    await until(`grep password out/${host}/var/lib/colonnade/audit-sink/audit.log`);
+    await retryCommand(`grep password out/${host}/var/lib/colonnade/audit-sink/audit.log`);
     await operator.run(`${login}; colonnade service create billing; colonnade subscription set billing 'pillar.*'
 colonnade pillar create first --root --value 1`);
-    await until(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
+    await retryCommand(`colonnade subscription get billing --json | grep '"waiting":1[,}]'`);
   });
 });

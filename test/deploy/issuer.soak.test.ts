@@ -9,14 +9,17 @@ import { PATIENTLY, type Site, skipWithoutSite, startSite } from './site.ts';
 const APPLY = 'colonnade deploy apply';
 
 describe('the sign-in issuer', { skip: await skipWithoutSite(), timeout: 1_200_000 }, () => {
-  const ofIssuer = new AsyncDisposableStack();
+  const issuerResources = new AsyncDisposableStack();
   let site: Site;
   let url = '';
 
-  /** @param trusting the services that are given the issuer's CA */
-  function describeWith(issuer: string, trusting = ['pillar-api', 'crypto-kms']): Promise<void> {
+  /** @param trustingServices the services that are given the issuer's CA */
+  function writeConfigWithIssuer(
+    issuer: string,
+    trustingServices = ['pillar-api', 'crypto-kms'],
+  ): Promise<void> {
     const roles = [{ group: 'admins', role: 'admin' }];
-    const settings = trusting.map((name) => [
+    const settings = trustingServices.map((name) => [
       name,
       { NODE_EXTRA_CA_CERTS: `/etc/colonnade/${name}/issuer-ca.crt` },
     ]);
@@ -27,11 +30,11 @@ describe('the sign-in issuer', { skip: await skipWithoutSite(), timeout: 1_200_0
       sign_in: { people: { issuer, client_id: 'colonnade', ...PROVIDER_CLAIMS, roles } },
     });
   }
-  const untilPrints = (line: string, wanted: RegExp) =>
+  const waitForOutput = (line: string, pattern: RegExp) =>
     waitFor(
       line,
       async () => {
-        assert.match((await site.operator.attempt(line)).stdout, wanted);
+        assert.match((await site.operator.attempt(line)).stdout, pattern);
         return true;
       },
       PATIENTLY,
@@ -45,19 +48,19 @@ describe('the sign-in issuer', { skip: await skipWithoutSite(), timeout: 1_200_0
 for name in pillar-api crypto-kms; do mkdir -p files/$name; cp issuer-ca.crt files/$name; done`);
     const read = (name: string) => readFile(operator.at(name), 'utf8');
     const tls = { host: hosts.gateway, cert: await read('issuer-ca.crt'), key: await read('issuer.key') };
-    url = await startOidcProvider(['http://127.0.0.1:8765/callback'], ofIssuer, tls);
+    url = await startOidcProvider(['http://127.0.0.1:8765/callback'], issuerResources, tls);
   });
   after(async () => {
-    await ofIssuer.disposeAsync();
+    await issuerResources.disposeAsync();
     await site?.[Symbol.asyncDispose]();
   });
 
   test('the first apply stops until both services trust its CA', async () => {
-    await describeWith(url, ['pillar-api']);
+    await writeConfigWithIssuer(url, ['pillar-api']);
     await site.operator.refused(APPLY, /nothing was restarted: crypto-kms cannot use.*NODE_EXTRA_CA_CERTS/su);
-    await describeWith(url);
+    await writeConfigWithIssuer(url);
     await site.operator.run(APPLY);
-    await untilPrints('colonnade doctor', /^ok +issuer \S+ +crypto-kms and pillar-api can read its keys/mu);
+    await waitForOutput('colonnade doctor', /^ok +issuer \S+ +crypto-kms and pillar-api can read its keys/mu);
   });
 
   test('doctor names the file of a CA that expires soon', async () => {
@@ -68,16 +71,16 @@ for name in pillar-api crypto-kms; do mkdir -p files/$name; cp issuer-ca.crt fil
   });
 
   test('apply refuses an extra slash, shows both addresses and restarts nothing', async () => {
-    await describeWith(`${url}/`);
+    await writeConfigWithIssuer(`${url}/`);
     await site.operator.refused(APPLY, new RegExp(`configured as "${url}/" but calls itself "${url}"`, 'u'));
-    await describeWith(url);
+    await writeConfigWithIssuer(url);
     assert.equal(await site.operator.run(`${APPLY} --dry-run`), '');
   });
 
   test('once it stops, doctor and health name the cause, and apply still works', async () => {
-    await ofIssuer.disposeAsync();
+    await issuerResources.disposeAsync();
     for (const command of ['doctor', 'health'])
-      await untilPrints(
+      await waitForOutput(
         `colonnade ${command}`,
         /crypto-kms on \S+, pillar-api on \S+: cannot fetch.*ECONNREFUSED/u,
       );

@@ -17,7 +17,7 @@ type Manifest = {
   spec?: object;
 };
 
-function urlOf({ apiVersion, kind, metadata }: Manifest): string {
+function buildResourceUrl({ apiVersion, kind, metadata }: Manifest): string {
   const group = apiVersion === 'v1' ? '/api/v1' : `/apis/${apiVersion}`;
   const plural = `${kind.toLowerCase().replace(/y$/u, 'ie')}s`;
   const scope = metadata.namespace ? `/namespaces/${metadata.namespace}` : '';
@@ -33,67 +33,70 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
   const overlay = await readFile(`${checkout}/test/deploy/overlay-0.5.yaml`, 'utf8');
   await mkdir(operator.at('overlay'));
   await writeFile(operator.at('overlay/kustomization.yaml'), overlay);
-  const send = (one: Manifest) =>
-    kube.call('PATCH', urlOf(one), { body: JSON.stringify(one), type: 'application/apply-patch+yaml' });
-  const apply = async (one: Manifest) => {
-    const { status, value } = await send(one);
-    assert.ok(status < 300, `${one.kind} ${one.metadata.name}: ${inspect(value, { depth: 5 })}`);
+  const send = (manifest: Manifest) =>
+    kube.call('PATCH', buildResourceUrl(manifest), {
+      body: JSON.stringify(manifest),
+      type: 'application/apply-patch+yaml',
+    });
+  const apply = async (manifest: Manifest) => {
+    const { status, value } = await send(manifest);
+    assert.ok(status < 300, `${manifest.kind} ${manifest.metadata.name}: ${inspect(value, { depth: 5 })}`);
   };
-  const deploy = async (image: string, more: object = {}, options = '') => {
+  const deploy = async (image: string, overrides: object = {}, options = '') => {
     await operator.describe({
       kubernetes: 'pillars',
       url: 'https://pillars.example',
       image,
       scale_on_backlog: true,
-      ...more,
+      ...overrides,
     });
     const text = await operator.run(
       `colonnade deploy files out ${options} >/dev/null; ${tools}/kustomize build overlay`,
     );
     const manifests = parseAllDocuments(text).map((document) => document.toJS());
-    for (const one of manifests) await apply(one);
+    for (const manifest of manifests) await apply(manifest);
     return manifests;
   };
   await deploy('colonnade:1');
   await operator.run('{ cat secrets/root-key; tr -d "\\n" <secrets/root-key | base64; } >key');
-  const copies = () => operator.run('grep -rlFf key out secrets | sort');
-  assert.equal(await copies(), 'out/secrets.yaml\nsecrets/root-key\n');
+  const findKeyCopies = () => operator.run('grep -rlFf key out secrets | sort');
+  assert.equal(await findKeyCopies(), 'out/secrets.yaml\nsecrets/root-key\n');
   await operator.refused('colonnade deploy files out --delete-plain-key', /needs "root_key"/u);
   const recovery = [await makeRecoveryKey(operator.at('recovery'))];
   const root_key = { recovery, wrap: 'age -r "$(age-keygen -y recovery)"', unwrap: 'never run' };
   const instances = { 'hook-runner': 2, 'pillar-merger': 20, events: 2 };
-  const entrance = { address: '198.51.100.1', allow: ['192.0.2.0/24'] };
+  const endpoint = { address: '198.51.100.1', allow: ['192.0.2.0/24'] };
   const outside = {
-    bridge: { ...entrance, type: 'NodePort', port: 30_380 },
-    exchange: { ...entrance, type: 'ExternalIP' },
+    bridge: { ...endpoint, type: 'NodePort', port: 30_380 },
+    exchange: { ...endpoint, type: 'ExternalIP' },
   };
   const manifests = await deploy(
     'colonnade:2',
     { root_key, instances, exchange: true, outside },
     '--recovery-key recovery --delete-plain-key',
   );
-  assert.equal(await copies(), '');
-  const specOf = (kind: string, name: string) =>
-    manifests.find((one) => one.kind === kind && one.metadata.name === name).spec;
-  const { minReplicas, maxReplicas } = specOf('HorizontalPodAutoscaler', 'pillar-merger');
+  assert.equal(await findKeyCopies(), '');
+  const findSpec = (kind: string, name: string) =>
+    manifests.find((manifest) => manifest.kind === kind && manifest.metadata.name === name).spec;
+  const { minReplicas, maxReplicas } = findSpec('HorizontalPodAutoscaler', 'pillar-merger');
   assert.deepEqual([minReplicas, maxReplicas], [20, 40]);
-  const { replicas, template, volumeClaimTemplates } = specOf('StatefulSet', 'hook-runner');
+  const { replicas, template, volumeClaimTemplates } = findSpec('StatefulSet', 'hook-runner');
   assert.deepEqual(
     [replicas, template.spec.nodeSelector, volumeClaimTemplates[0].spec.storageClassName],
     [2, { pool: 'colonnade' }, 'fast-ssd'],
   );
-  const merger = specOf('Deployment', 'pillar-merger').template.spec;
+  const merger = findSpec('Deployment', 'pillar-merger').template.spec;
   assert.deepEqual(
     [merger.nodeSelector.pool, merger.containers[0].resources.limits.memory],
     ['colonnade', '2Gi'],
   );
 
-  const named = (kind: string, name: string) => ({
+  const buildManifest = (kind: string, name: string) => ({
     apiVersion: 'v1',
     kind,
     metadata: { name, namespace: 'pillars' },
   });
-  await apply(named('ServiceAccount', 'default'));
+  await apply(buildManifest('ServiceAccount', 'default'));
   const workloads = manifests.filter(({ spec }) => spec?.template ?? spec?.jobTemplate);
   assert.equal(workloads.length, 15);
   for (const { metadata, spec } of workloads) {
@@ -105,9 +108,12 @@ test('kube-apiserver accepts the kustomization with the overlay of 0.5.0, an upg
     );
     if (spec.volumeClaimTemplates)
       pod.volumes.push({ name: 'state', persistentVolumeClaim: { claimName: 'state' } });
-    await apply({ ...named('Pod', metadata.name), spec: pod });
+    await apply({ ...buildManifest('Pod', metadata.name), spec: pod });
   }
-  const asRoot = await send({ ...named('Pod', 'root'), spec: { containers: [{ name: 'a', image: 'a' }] } });
+  const asRoot = await send({
+    ...buildManifest('Pod', 'root'),
+    spec: { containers: [{ name: 'a', image: 'a' }] },
+  });
   assert.equal(asRoot.status, 403, 'admission is on');
 
   const [metric] = /colonnade_\w+/u.exec(await operator.run('cat out/pillar-merger.yaml')) ?? [];

@@ -30,7 +30,7 @@ printf first | colonnade pillar create password --root --secret`);
     for (const name of names
       .trim()
       .split('\n')
-      .filter((one) => !isRepeated(one))) {
+      .filter((candidate) => !isRepeated(candidate))) {
       await t.test(name, async () => {
         await operator.run(`mv secrets/${name} kept`);
         const { stdout, stderr } = await operator.attempt('colonnade deploy apply');

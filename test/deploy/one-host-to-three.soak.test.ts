@@ -71,11 +71,11 @@ for user in pillar-api pillar-merger admin; do echo '${outside.password}' >secre
       'colonnade deploy apply --renew mongodb-pillar-api --yes',
       /Change the password in MongoDB/u,
     );
-    const elsewhere = outside.url.replace('/pillars?', '/other?');
+    const otherDatabaseUrl = outside.url.replace('/pillars?', '/other?');
     await outside.run('admin', { grantRolesToUser: 'colonnade-admin', roles: ['readWriteAnyDatabase'] });
     for (const user of ['colonnade-pillar-api', 'colonnade-pillar-merger'])
       await outside.run('admin', { grantRolesToUser: user, roles: [{ role: 'readWrite', db: 'other' }] });
-    await site.describeAs({ mongodb: elsewhere });
+    await site.describeAs({ mongodb: otherDatabaseUrl });
     await refused('colonnade deploy apply', /the database other has no estate/u);
     await site.describeAs();
     await refused('colonnade deploy apply', /an outside MongoDB: to change that, restore a backup/u);

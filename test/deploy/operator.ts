@@ -14,26 +14,26 @@ export type Operator = Awaited<ReturnType<typeof createOperator>>;
 
 /**
  * Simulates an operator who has an empty folder, a shell, nats-server and the `colonnade` CLI.
- * @param enter the words that run a command on the operator's machine, unless that is this one
+ * @param commandPrefix the words that run a command on the operator's machine, unless that is this one
  */
-export async function createOperator(enter: readonly string[] = []) {
+export async function createOperator(commandPrefix: readonly string[] = []) {
   const nats = path.dirname((await findNatsServer({ report: () => {} })).path);
   const cli = await bundledCli({ PATH: `${process.env.PATH}:${nats}` });
-  const at = (name: string) => path.join(cli.dir, name);
-  const prelude = `colonnade() { "${process.execPath}" "${at('colonnade.cjs')}" "$@"; }; [ ! -e cli.env ] || . ./cli.env`;
+  const resolvePath = (name: string) => path.join(cli.dir, name);
+  const prelude = `colonnade() { "${process.execPath}" "${resolvePath('colonnade.cjs')}" "$@"; }; [ ! -e cli.env ] || . ./cli.env`;
   const attempt = (line: string) =>
     new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
       const child = execFile(
         'env',
-        [...enter, 'sh', '-ec', `${prelude}\n${line}`],
+        [...commandPrefix, 'sh', '-ec', `${prelude}\n${line}`],
         { cwd: cli.dir, env: cli.env, maxBuffer: 2 ** 26 },
         (error, stdout, stderr) => resolve({ code: error ? error.code : 0, stdout, stderr }),
       );
       child.stdin?.end();
     });
   return {
-    at,
-    enter,
+    at: resolvePath,
+    enter: commandPrefix,
     attempt,
     /** Runs a shell command that must succeed, and returns its standard output. */
     async run(line: string) {
@@ -47,7 +47,7 @@ export async function createOperator(enter: readonly string[] = []) {
       assert.match(stdout + stderr, message);
       assert.notEqual(code, 0);
     },
-    describe: (description: object) => writeFile(at('colonnade.yaml'), stringify(description)),
+    describe: (config: object) => writeFile(resolvePath('colonnade.yaml'), stringify(config)),
     [Symbol.asyncDispose]: () => cli[Symbol.asyncDispose](),
   };
 }
@@ -55,9 +55,9 @@ export async function createOperator(enter: readonly string[] = []) {
 /** Recomputes the checksums of a modified backup, as if it had been written that way. */
 export async function signAgain({ at }: Operator, backup: string): Promise<void> {
   const file = at(`${backup}/backup.json`);
-  const { files: _, ...facts } = JSON.parse(await readFile(file, 'utf8'));
+  const { files: _, ...metadata } = JSON.parse(await readFile(file, 'utf8'));
   await rm(file);
-  await writeManifest(at(backup), facts);
+  await writeManifest(at(backup), metadata);
 }
 
 /** Compiles a minion's pillar in a real Salt, using the files from `colonnade deploy master`. */
@@ -72,8 +72,8 @@ export async function compileInSalt(
 /** Builds Salt's configuration from the files that `colonnade deploy master` wrote. */
 export async function masterConfigOf({ at }: Operator, master: string): Promise<object> {
   const files = at(`secrets/masters/${master}`);
-  const given = parse(
+  const config = parse(
     (await readFile(path.join(files, 'colonnade.conf'), 'utf8')).replaceAll('/etc/salt/colonnade', files),
   );
-  return { ...given, id: master, module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')] };
+  return { ...config, id: master, module_dirs: [path.join(checkout, 'infra/salt/colonnade_salt')] };
 }

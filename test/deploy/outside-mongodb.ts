@@ -16,20 +16,36 @@ export type OutsideMongodb = Awaited<ReturnType<typeof startOutsideMongodb>>;
 
 /** Starts a one-member replica set on the hosts' network, with its own CA and no users. */
 export async function startOutsideMongodb(address: string) {
-  await using started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir('outside-mongodb')).path;
-  const at = (name: string) => path.join(dir, name);
+  await using setup = new AsyncDisposableStack();
+  const dir = setup.use(await tempDir('outside-mongodb')).path;
+  const resolvePath = (name: string) => path.join(dir, name);
   const ca = await makeAuthority(dir, 'company');
   const { certFile, keyFile } = await ca.issue('db', [`IP:${address}`]);
-  await writeFile(at('server.pem'), [await readFile(certFile), await readFile(keyFile)]);
-  await writeFile(at('member.key'), MEMBER_KEY, { mode: 0o600 });
+  await writeFile(resolvePath('server.pem'), [await readFile(certFile), await readFile(keyFile)]);
+  await writeFile(resolvePath('member.key'), MEMBER_KEY, { mode: 0o600 });
   const args = [
-    ...['--dbpath', dir, '--bind_ip', address, '--replSet', 'company', '--keyFile', at('member.key')],
-    ...['--tlsMode', 'requireTLS', '--tlsCertificateKeyFile', at('server.pem'), '--tlsCAFile', ca.certFile],
+    ...[
+      '--dbpath',
+      dir,
+      '--bind_ip',
+      address,
+      '--replSet',
+      'company',
+      '--keyFile',
+      resolvePath('member.key'),
+    ],
+    ...[
+      '--tlsMode',
+      'requireTLS',
+      '--tlsCertificateKeyFile',
+      resolvePath('server.pem'),
+      '--tlsCAFile',
+      ca.certFile,
+    ],
     ...['--tlsAllowConnectionsWithoutCertificates', '--nounixsocket', '--wiredTigerCacheSizeGB', '0.25'],
   ];
-  const server = await startChild({ command: await findMongod(), args, logFile: at('mongod.log') });
-  started.defer(async () => {
+  const server = await startChild({ command: await findMongod(), args, logFile: resolvePath('mongod.log') });
+  setup.defer(async () => {
     server.signal('SIGKILL');
     await server.exited;
   });
@@ -58,13 +74,13 @@ export async function startOutsideMongodb(address: string) {
     replSetInitiate: { _id: 'company', members: [{ _id: 0, host: `${address}:27017` }] },
   });
   await waitFor('a primary', async () => (await run('admin', { hello: 1 })).isWritablePrimary, WAIT);
-  const kept = started.move();
+  const resources = setup.move();
   return {
     url: `mongodb://${address}/pillars?replicaSet=company`,
     caFile: ca.certFile,
     password: PASSWORD,
     run,
     runPrinted,
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

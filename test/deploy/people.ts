@@ -33,6 +33,6 @@ export async function signInAs(
     await (await fetch(`${redirect_uri}?state=${state}&code=${code}`)).text();
   };
   const login = operator.run(`BROWSER=./browser colonnade login --port ${await freePort()}`);
-  const [told] = await Promise.all([login, browse()]);
-  assert.match(told, /^Signed in as ann/u);
+  const [output] = await Promise.all([login, browse()]);
+  assert.match(output, /^Signed in as ann/u);
 }

@@ -15,13 +15,14 @@ import { installForTraffic, underTraffic } from './traffic.ts';
 const STRAY_FAILURES = 2;
 
 /** Makes the next `apply` restart a server, as a release that changes its configuration would. */
-const outdate = (...parts: string[]) =>
+const markOutdated = (...parts: string[]) =>
   parts.map((part) => `echo older >/etc/colonnade/started/${part}`).join(';');
 
 describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout: 2_700_000 }, () => {
   let site: Site;
   const apply = () => site.operator.run('colonnade deploy apply 2>&1');
-  const count = (told: string, action: string) => told.match(new RegExp(`: ${action}$`, 'gmu'))?.length ?? 0;
+  const countActions = (output: string, action: string) =>
+    output.match(new RegExp(`: ${action}$`, 'gmu'))?.length ?? 0;
 
   /** Each stream's leader, and the time of its election. */
   async function listLeaders(): Promise<string[]> {
@@ -51,11 +52,12 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
       await operator.run('colonnade deploy apply --dry-run'),
       /nats +reload: its certificate changed/u,
     );
-    let told = '';
+    let output = '';
     const failed = await underTraffic(site, t, async () => {
-      told = await apply();
+      output = await apply();
     });
-    for (const part of ['nats', 'redis', 'mongodb']) assert.equal(count(told, `reloaded ${part}`), 3, told);
+    for (const part of ['nats', 'redis', 'mongodb'])
+      assert.equal(countActions(output, `reloaded ${part}`), 3, output);
     const read = (name: string) => readFile(operator.at(`secrets/${name}.crt`));
     const { address } = hosts.all[0];
     for (const [name, port, ca] of [
@@ -80,19 +82,19 @@ describe('planned work on three hosts', { skip: await skipWithoutSite(), timeout
     const { operator, hosts } = site;
     await operator.run(SECOND_RELEASE);
     await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, release: 'second.tar.gz' });
-    await Promise.all(hosts.all.map((host) => host.sh(outdate('nats', 'redis', 'mongodb', 'sentinel'))));
-    let told = '';
+    await Promise.all(hosts.all.map((host) => host.sh(markOutdated('nats', 'redis', 'mongodb', 'sentinel'))));
+    let output = '';
     const failed = await underTraffic(site, t, async () => {
       const startMs = Date.now();
       const stamp = 'while read -r line; do echo "$(date +%s) $line"; done';
       const lines = await operator.run(`{ colonnade deploy apply 2>&1 || echo failed; } | ${stamp}`);
-      told = lines.replaceAll(/^\d+/gmu, (at) => `${Math.round(Number(at) - startMs / 1000)} s:`);
-      for (const line of told.trim().split('\n')) t.diagnostic(line);
+      output = lines.replaceAll(/^\d+/gmu, (seconds) => `${Math.round(Number(seconds) - startMs / 1000)} s:`);
+      for (const line of output.trim().split('\n')) t.diagnostic(line);
     });
-    assert.doesNotMatch(told, /: started|out of turn|warning|failed/u);
-    assert.match(told, /redis is no longer the primary/u);
+    assert.doesNotMatch(output, /: started|out of turn|warning|failed/u);
+    assert.match(output, /redis is no longer the primary/u);
     for (const part of ['nats', 'redis', 'mongodb', 'crypto-kms', 'pillar-api', 'pillar-merger'])
-      assert.equal(count(told, `restarted ${part}`), 3, part);
+      assert.equal(countActions(output, `restarted ${part}`), 3, part);
     assert.ok(failed <= STRAY_FAILURES);
   });
 

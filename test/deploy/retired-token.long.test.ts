@@ -39,12 +39,12 @@ const FILES = 'colonnade deploy files out';
 const REVEAL = 'colonnade pillar reveal password --root';
 
 describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let running = new AsyncDisposableStack();
   let [operator, issuer, bus] = [] as unknown as [Operator, OidcIssuer, RealBus];
   let [url, apiUrl, recovery, bootstrap] = ['', '', '', ''];
 
-  const describeWith = (sign_in: object, unwrap = `${CIPHER} -d`) =>
+  const writeConfigWithSignIn = (sign_in: object, unwrap = `${CIPHER} -d`) =>
     operator.describe({
       kubernetes: 'colonnade',
       image: 'colonnade',
@@ -61,11 +61,11 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     });
 
   /** Returns the files of each Secret in an output folder, keyed by its name without the root key's ID. */
-  async function secretsIn(out: string): Promise<Record<string, Record<string, string>>> {
-    const all = parseAllDocuments(await readFile(operator.at(`${out}/secrets.yaml`), 'utf8'));
+  async function readSecrets(outDir: string): Promise<Record<string, Record<string, string>>> {
+    const documents = parseAllDocuments(await readFile(operator.at(`${outDir}/secrets.yaml`), 'utf8'));
     const decode = ([name, text]: [string, unknown]) => [name, atob(String(text))];
     return Object.fromEntries(
-      all
+      documents
         .map((document) => document.toJS())
         .map(({ metadata, data }) => [
           metadata.name.replace(/-[0-9a-f]{12}$/u, ''),
@@ -75,69 +75,71 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
   }
 
   /** Starts a service with the files and settings of its first pod, but with the test's servers and folders. */
-  async function start(name: 'crypto-kms' | 'pillar-api', out: string, more: object = {}) {
+  async function start(name: 'crypto-kms' | 'pillar-api', outDir: string, extraEnv: object = {}) {
     const dir = operator.at(name);
     await mkdir(dir, { recursive: true });
-    const files = (await secretsIn(out))[name] ?? {};
-    for (const [key, text] of Object.entries(files).filter(([one]) => one.startsWith('0.')))
+    const files = (await readSecrets(outDir))[name] ?? {};
+    for (const [key, text] of Object.entries(files).filter(([fileName]) => fileName.startsWith('0.')))
       await writeFile(`${dir}/${key.slice(2)}`, text, { mode: 0o600 });
     const lines = String(files['0.start']).replaceAll(`/etc/colonnade/${name}`, dir).split('\n');
     const exports = lines.filter((line) => /^export (?!NATS_|STORE_|KMS_STATE|\w+_HOST)/u.test(line));
     const variables = (await shIn(dir, `${exports.join('\n')}\nenv`)).matchAll(
       /^((?:KMS|SIGN_IN|BOOTSTRAP)_\w+)=(.*)/gmu,
     );
-    const own =
+    const serviceEnv =
       name === 'crypto-kms'
         ? { KMS_STATE_DIR: operator.at('data/kms') }
         : { STORE_PATH: operator.at('data/estate.db'), HTTP_PORT: new URL(apiUrl).port };
     const env = {
       ...Object.fromEntries(Array.from(variables, ([, key, value]) => [key, value])),
-      ...own,
+      ...serviceEnv,
       NATS_URL: bus.nats.url,
       NATS_NKEY_SEED: bus.nkeySeedOf(name),
-      ...more,
+      ...extraEnv,
     };
     const portVariable = name === 'crypto-kms' ? 'OPS_PORT' : 'HTTP_PORT';
     running.use(await startService({ name, portVariable, env, logFile: operator.at(`${name}.log`) }));
   }
 
-  async function restartWith(out: string, meanwhile = 'true'): Promise<void> {
+  async function restartWith(outDir: string, whileStopped = 'true'): Promise<void> {
     await running.disposeAsync();
     running = new AsyncDisposableStack();
-    await operator.run(meanwhile);
-    await start('crypto-kms', out);
-    await start('pillar-api', out);
+    await operator.run(whileStopped);
+    await start('crypto-kms', outDir);
+    await start('pillar-api', outDir);
   }
 
-  const statusOf = async (token: string) =>
+  const fetchWhoamiStatus = async (token: string) =>
     (await createApiClient(apiUrl, token).send('GET', '/whoami')).status;
 
   /** Calls crypto-kms directly, as a compromised pillar-api would. */
-  async function askKmsWithBootstrap(): Promise<unknown> {
+  async function callKmsWithBootstrap(): Promise<unknown> {
     const grant = granter({ token: bootstrap, tokenId: String(apiTokenId(bootstrap)), sub: BOOTSTRAP_SUB });
     const message = await grant(kmsDeleteReader, { token_id: 'unknown0' });
     return await (await bus.as('pillar-api')).request(kmsDeleteReader, message, startCall(15_000));
   }
 
-  async function assertDead(): Promise<void> {
-    assert.equal(await statusOf(bootstrap), 401);
-    await assert.rejects(askKmsWithBootstrap(), /not signed by a known API token/u);
+  async function assertTokenRetired(): Promise<void> {
+    assert.equal(await fetchWhoamiStatus(bootstrap), 401);
+    await assert.rejects(callKmsWithBootstrap(), /not signed by a known API token/u);
   }
 
-  const untilRecorded = (what: string, fits: (record: AuditEvent) => boolean) =>
-    waitFor(what, async () =>
-      (await readStream(bus, AUDIT_STREAM)).flatMap(({ data }) => [...decodeAuditMessage(data)]).some(fits),
+  const waitForAuditRecord = (description: string, predicate: (record: AuditEvent) => boolean) =>
+    waitFor(description, async () =>
+      (await readStream(bus, AUDIT_STREAM))
+        .flatMap(({ data }) => [...decodeAuditMessage(data)])
+        .some(predicate),
     );
 
   before(async () => {
-    operator = owned.use(await createOperator());
-    issuer = owned.use(await startOidcIssuer('colonnade'));
-    bus = owned.use(await startRealBus());
-    owned.defer(() => running.disposeAsync());
+    operator = resources.use(await createOperator());
+    issuer = resources.use(await startOidcIssuer('colonnade'));
+    bus = resources.use(await startRealBus());
+    resources.defer(() => running.disposeAsync());
     const [port, apiPort] = [await freePort(), await freePort()];
     [url, apiUrl] = [`https://127.0.0.1:${port}`, `http://127.0.0.1:${apiPort}`];
     recovery = await makeRecoveryKey(operator.at('recovery'));
-    await describeWith({});
+    await writeConfigWithSignIn({});
     await operator.run(`mkdir -m 700 data; ${FILES} --recovery-key recovery`);
     const { secrets } = openSite();
     bootstrap = secrets.adminToken();
@@ -146,19 +148,19 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
       pipeline(client, connect(apiPort, '127.0.0.1'), client, () => {}),
     );
     await once(ingress.listen(port, '127.0.0.1'), 'listening');
-    owned.defer(() => void ingress.close());
+    resources.defer(() => void ingress.close());
     const variables = { URL: url, CA_FILE: secrets.path('ca.crt'), TOKEN_FILE: secrets.path('admin-token') };
     const lines = Object.entries(variables).map(([name, value]) => `export COLONNADE_${name}=${value}\n`);
     await writeFile(operator.at('cli.env'), lines.join(''));
     await restartWith('out');
     await operator.run('printf first | colonnade pillar create password --root --secret');
-    await askKmsWithBootstrap();
+    await callKmsWithBootstrap();
     await cp(operator.at('out'), operator.at('earlier'), { recursive: true });
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('only a signed-in admin with the root key retires it', async () => {
-    await describeWith({ retire_bootstrap_token: true });
+    await writeConfigWithSignIn({ retire_bootstrap_token: true });
     await operator.refused(FILES, /nothing was changed: only a signed-in admin.*colonnade login/u);
     await operator.refused(`COLONNADE_TOKEN_FILE= COLONNADE_TOKEN=${bootstrap} ${FILES}`, /is not a person/u);
     await signInAs(operator, issuer, 'viewer');
@@ -167,17 +169,17 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
     await operator.refused(FILES, /add --recovery-key FILE once/u);
     await operator.run(`diff -r earlier out; ${FILES} --recovery-key recovery; [ ! -e secrets/admin-token ]`);
     await operator.run('sed -i /TOKEN_FILE/d cli.env');
-    const held = await secretsIn('out');
-    assert.doesNotMatch(JSON.stringify(held), /col_|BOOTSTRAP_TOKEN/u);
+    const secretFiles = await readSecrets('out');
+    assert.doesNotMatch(JSON.stringify(secretFiles), /col_|BOOTSTRAP_TOKEN/u);
     assert.deepEqual(
-      Object.keys(held).filter((name) =>
-        JSON.stringify(held[name]).includes(openSite().secrets.get('doctor-key')),
+      Object.keys(secretFiles).filter((name) =>
+        JSON.stringify(secretFiles[name]).includes(openSite().secrets.get('doctor-key')),
       ),
       ['operator'],
     );
     await restartWith('out', 'cp -a data backup');
-    await assertDead();
-    await untilRecorded(
+    await assertTokenRetired();
+    await waitForAuditRecord(
       'the retirement',
       ({ verb, objectRef }) => verb === 'delete' && objectRef?.subresource === 'bootstrap',
     );
@@ -196,35 +198,35 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
 
   test('stays retired after a start with the old files or a restore of the old data', async () => {
     await restartWith('earlier');
-    await assertDead();
+    await assertTokenRetired();
     await restartWith('out', 'rm -r data; mv backup data');
-    await assertDead();
-    const given = { BOOTSTRAP_TOKEN_FILE: operator.at('crypto-kms/bootstrap-token') };
-    await assert.rejects(start('crypto-kms', 'out', given), /remove BOOTSTRAP_TOKEN_FILE/u);
+    await assertTokenRetired();
+    const bootstrapEnv = { BOOTSTRAP_TOKEN_FILE: operator.at('crypto-kms/bootstrap-token') };
+    await assert.rejects(start('crypto-kms', 'out', bootstrapEnv), /remove BOOTSTRAP_TOKEN_FILE/u);
   });
 
   test('only the root key can sign in while the issuer is down', async () => {
     await issuer.stop();
     const site = openSite();
     const doctor = asDoctor(site, apiUrl);
-    const isNamed = async () =>
+    const isReported = async () =>
       (await examineIssuers(site, apiUrl, doctor)).some(
         ({ ok, detail }) => !ok && detail.includes('ECONNREFUSED'),
       );
-    await waitFor('doctor to name the cause', isNamed, { limitMs: 90_000, everyMs: 500 });
-    await describeWith({ retire_bootstrap_token: true }, 'false');
+    await waitFor('doctor to name the cause', isReported, { limitMs: 90_000, everyMs: 500 });
+    await writeConfigWithSignIn({ retire_bootstrap_token: true }, 'false');
     await operator.refused('colonnade deploy login', /add --recovery-key FILE/u);
     assert.match(
       await operator.run(`colonnade deploy login --recovery-key recovery; ${REVEAL}`),
       /^Signed in as ci\/root-key \(admin\) for 1 hour\.\n.*first/su,
     );
-    await untilRecorded(
+    await waitForAuditRecord(
       'the sign-in',
       ({ verb, user }) => verb === 'sign-in' && user.username === 'ci/root-key',
     );
 
-    const provision = (key: string, words: string) =>
-      operator.run(`${key} | "${process.execPath}" "${programOf('provision')}" ${words}`);
+    const provision = (key: string, args: string) =>
+      operator.run(`${key} | "${process.execPath}" "${programOf('provision')}" ${args}`);
     const rootKey = 'age -d -i recovery secrets/root-key.age';
     assert.equal(await provision(rootKey, 'root-public-key'), await operator.run('cat secrets/root-key.pub'));
     const signIn = (token: string) =>
@@ -237,12 +239,12 @@ describe('a retired bootstrap token', { skip: skipWithoutPrograms('age') }, () =
   });
 
   test('once the setting is removed, only --renew creates a bootstrap token, which is new and audited', async () => {
-    await describeWith({});
+    await writeConfigWithSignIn({});
     await operator.refused(FILES, /the bootstrap token is retired/u);
     await restartWith('out', `${FILES} --renew admin-token`);
     const renewed = openSite().secrets.adminToken();
-    await untilRecorded('the new token', ({ objectRef }) => objectRef?.name === apiTokenId(renewed));
-    await waitFor('the new token', async () => (await statusOf(renewed)) === 200, { everyMs: 1000 });
-    await assertDead();
+    await waitForAuditRecord('the new token', ({ objectRef }) => objectRef?.name === apiTokenId(renewed));
+    await waitFor('the new token', async () => (await fetchWhoamiStatus(renewed)) === 200, { everyMs: 1000 });
+    await assertTokenRetired();
   });
 });

@@ -24,7 +24,7 @@ echo >>calls; [ "$(wc -l <calls)" != "$LAST" ] || kill -KILL $PPID
 exit $code`;
 
 /** An ssh wrapper that kills the CLI once crypto-kms on $HOST has received the files without the bootstrap token. */
-const KILLING_ONCE_BEGUN = `#!/bin/sh
+const SSH_KILLING_MID_RETIREMENT = `#!/bin/sh
 PATH=\${PATH#*:}; ssh "$@"; code=$?
 ssh -n $HOST test -e /etc/colonnade/crypto-kms/bootstrap-token || kill -KILL $PPID
 exit $code`;
@@ -33,10 +33,10 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
   let site: Site;
   let operator: Operator;
   let [a, b] = [] as unknown as Hosts['all'];
-  const keyNow = async () => (await operator.run('age -d -i recovery secrets/root-key.age')).trim();
+  const readCurrentKey = async () => (await operator.run('age -d -i recovery secrets/root-key.age')).trim();
   const assertReveals = async () =>
     assert.match(await site.untilRuns('colonnade pillar reveal password --root'), /first/u);
-  const untilSays = (command: string, line: RegExp) =>
+  const waitForOutput = (command: string, line: RegExp) =>
     waitFor(String(line), async () => line.test((await operator.attempt(command)).stdout), PATIENTLY);
 
   before(async () => {
@@ -59,15 +59,15 @@ describe('a protected root key', { skip, timeout: 3_000_000 }, () => {
   test('doctor warns about a key that 0.3.0 bound to PCR 7, and health names a lost TPM', async () => {
     await a.sh(`set -e; cd /etc/colonnade/credentials; file=$(ls); key=$(systemd-creds decrypt $file -)
 printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $file`);
-    await untilSays('colonnade doctor', /^WARN +root key on .* bound to PCR 7, .*--recovery-key/mu);
+    await waitForOutput('colonnade doctor', /^WARN +root key on .* bound to PCR 7, .*--recovery-key/mu);
     assert.doesNotMatch((await operator.attempt('colonnade health')).stdout, /root key/u);
     await giveTpm(a);
     // End the check's 15-minute sleep.
     await a.sh('kill $(pgrep -P $(systemctl show --value -p MainPID colonnade-tpm-check))');
-    await untilSays('colonnade health', /can no longer decrypt its root key.*the TPM cannot decrypt/su);
+    await waitForOutput('colonnade health', /can no longer decrypt its root key.*the TPM cannot decrypt/su);
     await operator.run(APPLY);
-    await untilSays('colonnade health | grep -c "root key"', /^0$/mu);
-    await untilSays('colonnade doctor', /^ok +root key on .* the TPM can decrypt it/mu);
+    await waitForOutput('colonnade health | grep -c "root key"', /^0$/mu);
+    await waitForOutput('colonnade doctor', /^ok +root key on .* the TPM can decrypt it/mu);
   });
 
   test('after the TPM is lost, apply restarts nothing until it has the recovery key', async () => {
@@ -81,29 +81,29 @@ printf %s "$key" | systemd-creds encrypt --with-key=host+tpm2 --tpm2-pcrs=7 - $f
   });
 
   test('can be replaced, and the TPM forgets the old key', async () => {
-    const old = await keyNow();
+    const oldKey = await readCurrentKey();
     await operator.run(`colonnade backup create before; ${RENAME}`);
     await operator.refused('colonnade deploy apply --recovery-key recovery', /replace root-key.*--yes/su);
     assert.match(await operator.run(`${APPLY} 2>&1`), /old root key can still decrypt/u);
     await operator.run('colonnade backup drill before --recovery-key recovery');
     await operator.run('rm secrets/old-root-key.*; colonnade deploy apply');
-    assert.notEqual(await keyNow(), old);
+    assert.notEqual(await readCurrentKey(), oldKey);
     const id = await operator.run('cat secrets/root-key.id');
     assert.equal(await a.sh('ls /etc/colonnade/credentials'), `root-key-${id}`);
     await assertReveals();
   });
 
   test('killing apply at any step while it protects a plain key loses nothing', async () => {
-    const key = await keyNow();
+    const key = await readCurrentKey();
     await operator.run(`cp colonnade.yaml protected.yaml; sed -i /^root_key/d colonnade.yaml
 age -d -i recovery secrets/root-key.age >secrets/root-key; rm secrets/root-key.*
 colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     await writeFile(operator.at('path/ssh'), INTERRUPTING_SSH, { mode: 0o755 });
-    let last = 0;
+    let lastCall = 0;
     for (let isKilled = true; isKilled; ) {
-      last += 1;
+      lastCall += 1;
       const { code, stderr } = await operator.attempt(
-        `: >calls; export LAST=${last} PATH=$PWD/path:$PATH; ${APPLY}`,
+        `: >calls; export LAST=${lastCall} PATH=$PWD/path:$PATH; ${APPLY}`,
       );
       isKilled = code !== 0;
       assert.ok(!isKilled || code === 137, stderr);
@@ -111,18 +111,18 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
         assert.equal((await operator.run('cat secrets/root-key')).trim(), key, 'it is deleted last');
       await assertReveals();
     }
-    assert.ok(last > 10);
-    assert.equal(await keyNow(), key);
+    assert.ok(lastCall > 10);
+    assert.equal(await readCurrentKey(), key);
     await assertNoCopy(site, a, key);
   });
 
   test('a backup can be restored with the recovery key onto a host that uses wrap and unwrap', async () => {
-    const key = await keyNow();
+    const key = await readCurrentKey();
     await operator.run('colonnade backup create last; mv secrets lost; mkdir -p files/crypto-kms');
     await a.destroy();
     // OpenSSL stands in for the HSM. This test only checks that the recipes and the operator's own files are found.
     const cipher = 'openssl enc -aes-256-cbc -pbkdf2 -pass "file:$PASS_FILE"';
-    const describeWith = async (unwrap: string) =>
+    const writeConfigWithUnwrap = async (unwrap: string) =>
       site.describeAs({
         hosts: [b.address],
         url: undefined,
@@ -139,9 +139,9 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     const withPass = 'export PASS_FILE=files/crypto-kms/pass;';
     const restore = `${withPass} colonnade backup restore last --recovery-key recovery`;
     await operator.run('openssl rand -hex 16 >files/crypto-kms/pass');
-    await describeWith('echo other');
+    await writeConfigWithUnwrap('echo other');
     await operator.refused(restore, /gets another key/u);
-    await describeWith(`test -f "$RECIPES/transit.mjs" && ${cipher} -d`);
+    await writeConfigWithUnwrap(`test -f "$RECIPES/transit.mjs" && ${cipher} -d`);
     await operator.run(restore);
     await assertReveals();
     await operator.run(`${withPass} colonnade backup drill last`);
@@ -150,15 +150,18 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
   });
 
   test('health and doctor name a broken protector, and doctor quotes the log once crypto-kms is down', async () => {
-    await untilSays('colonnade doctor', /^ok +root key on .* unwrap last worked/mu);
+    await waitForOutput('colonnade doctor', /^ok +root key on .* unwrap last worked/mu);
     await b.sh('cd /etc/colonnade/crypto-kms; mv pass ../pass');
-    await untilSays('colonnade health', /crypto-kms on .* root key.*crypto-kms\/pass/u);
-    await untilSays('colonnade doctor', /^FAULT root key on .*crypto-kms\/pass/mu);
+    await waitForOutput('colonnade health', /crypto-kms on .* root key.*crypto-kms\/pass/u);
+    await waitForOutput('colonnade doctor', /^FAULT root key on .*crypto-kms\/pass/mu);
     await assertReveals();
     await b.sh('systemctl restart colonnade-crypto-kms');
-    await untilSays('colonnade doctor', /^FAULT crypto-kms on .*Its log: .*KMS_ROOT_KEY_COMMAND failed/mu);
+    await waitForOutput(
+      'colonnade doctor',
+      /^FAULT crypto-kms on .*Its log: .*KMS_ROOT_KEY_COMMAND failed/mu,
+    );
     await b.sh('cd /etc/colonnade/crypto-kms; mv ../pass pass');
-    await untilSays('colonnade doctor', /^ok +root key on .* unwrap last worked/mu);
+    await waitForOutput('colonnade doctor', /^ok +root key on .* unwrap last worked/mu);
     await assertReveals();
   });
 
@@ -168,7 +171,7 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     await operator.run(
       'for ending in age wrapped id; do cmp lost/root-key.$ending secrets/root-key.$ending; done',
     );
-    await assertNoCopy(site, b, await keyNow());
+    await assertNoCopy(site, b, await readCurrentKey());
     await assertReveals();
   });
 
@@ -195,14 +198,14 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
         () => b.sh(`node -e 'fetch("${issuer.url}").then(() => console.log(1))'`),
         PATIENTLY,
       );
-      const described = parse(await readFile(operator.at('colonnade.yaml'), 'utf8'));
+      const config = parse(await readFile(operator.at('colonnade.yaml'), 'utf8'));
       const people = peopleOf(issuer);
-      await operator.describe({ ...described, sign_in: { people } });
+      await operator.describe({ ...config, sign_in: { people } });
       token = (await operator.run('colonnade deploy apply >&2; cat secrets/admin-token')).trim();
-      await operator.describe({ ...described, sign_in: { people, retire_bootstrap_token: true } });
+      await operator.describe({ ...config, sign_in: { people, retire_bootstrap_token: true } });
       await operator.refused(`${WITH_PASS} ${APPLY}`, /only a signed-in admin can retire/u);
       await signInAs(operator, issuer, 'admin');
-      await writeFile(operator.at('path/ssh'), KILLING_ONCE_BEGUN, { mode: 0o755 });
+      await writeFile(operator.at('path/ssh'), SSH_KILLING_MID_RETIREMENT, { mode: 0o755 });
       const { code } = await operator.attempt(
         `${WITH_PASS} export HOST='${site.hosts.ssh.join(' ')} ${b.address}' PATH=$PWD/path:$PATH; ${APPLY}`,
       );
@@ -234,15 +237,15 @@ colonnade deploy apply; mv protected.yaml colonnade.yaml; mkdir path`);
     });
 
     test('once the protector is gone, the recovery key alone restores a backup', async () => {
-      const key = await keyNow();
+      const key = await readCurrentKey();
       const restore = 'colonnade backup restore retired --recovery-key recovery';
       await operator.run('colonnade logout; rm -r secrets files cli.env');
       await b.destroy();
       const { root_key, sign_in } = parse(await readFile(operator.at('colonnade.yaml'), 'utf8'));
-      const described = { hosts: [site.hosts.all[2].address], url: undefined };
-      await site.describeAs({ ...described, root_key, sign_in });
+      const config = { hosts: [site.hosts.all[2].address], url: undefined };
+      await site.describeAs({ ...config, root_key, sign_in });
       await operator.refused(restore, /root_key\.wrap failed.*If the protector is gone, remove "root_key"/su);
-      await site.describeAs(described);
+      await site.describeAs(config);
       await operator.refused(restore, /store the root key unprotected.*add --yes/su);
       await operator.run(`[ ! -e secrets/root-key ]; ${restore} --yes`);
       await assertReveals();

@@ -8,7 +8,7 @@ import { PATIENTLY, type Site } from './site.ts';
 
 const TPM = '/var/lib/swtpm';
 /** Clients connect through this folder. `socket` belongs to swtpm, and `socket.ctrl` to the manager below. */
-const FRONT = `${TPM}/front`;
+const CLIENT_DIR = `${TPM}/front`;
 
 /**
  * systemd leaves its sessions open, and a TPM has room for only three. On a real host, the kernel's /dev/tpmrm0 closes
@@ -25,22 +25,22 @@ createServer((client) => {
     if (handles.length === 0) return tpm.destroy();
     tpm.once('data', flush).write(Buffer.from('80010000000e00000165' + handles.pop(), 'hex'));
   })();
-}).listen('${FRONT}/socket.ctrl');
+}).listen('${CLIENT_DIR}/socket.ctrl');
 `;
 
 /** Gives a host a new software TPM for systemd and SSH commands to use, destroying any earlier one. */
 export async function giveTpm(host: Host): Promise<void> {
   await host.sh(`set -e
 [ ! -d ${TPM} ] || systemctl stop swtpm tpm-manager
-rm -rf ${TPM}; mkdir -p ${FRONT}; ln -s ../socket ${FRONT}/socket
+rm -rf ${TPM}; mkdir -p ${CLIENT_DIR}; ln -s ../socket ${CLIENT_DIR}/socket
 echo ${btoa(MANAGER)} | base64 -d >${TPM}/manager.cjs
 cd /etc/systemd
 printf '[Service]\\nExecStart=/usr/bin/swtpm ${swtpmArguments(TPM).join(' ')}\\n' >system/swtpm.service
 printf '[Service]\\nExecStart=/usr/local/bin/node ${TPM}/manager.cjs\\n' >system/tpm-manager.service
-printf '[Manager]\\nManagerEnvironment=${tpmVariable(FRONT)}\\nDefaultEnvironment=${tpmVariable(FRONT)}\\n' >system.conf
+printf '[Manager]\\nManagerEnvironment=${tpmVariable(CLIENT_DIR)}\\nDefaultEnvironment=${tpmVariable(CLIENT_DIR)}\\n' >system.conf
 systemctl daemon-reload; systemctl start swtpm tpm-manager
-grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(FRONT)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
-  const sockets = [TPM, FRONT].flatMap((dir) => [`[ -S ${dir}/socket ]`, `[ -S ${dir}/socket.ctrl ]`]);
+grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(CLIENT_DIR)}' >>/etc/sshd_config; systemctl kill --kill-who=main --signal=HUP sshd; }`);
+  const sockets = [TPM, CLIENT_DIR].flatMap((dir) => [`[ -S ${dir}/socket ]`, `[ -S ${dir}/socket.ctrl ]`]);
   await waitFor(
     'the TPM',
     () => host.sh([...sockets, 'printenv SYSTEMD_TPM2_DEVICE'].join(' && ')),
@@ -49,14 +49,14 @@ grep -q SetEnv /etc/sshd_config || { echo 'SetEnv ${tpmVariable(FRONT)}' >>/etc/
 }
 
 /** Adds `root_key` with a TPM to `colonnade.yaml`. The recovery key goes in the file `recovery`. */
-async function describeTpm({ operator }: Site): Promise<void> {
+async function addTpmToConfig({ operator }: Site): Promise<void> {
   const recovery = await makeRecoveryKey(operator.at('recovery'));
   await appendFile(operator.at('colonnade.yaml'), `root_key: {recovery: [${recovery}], tpm: true}\n`);
 }
 
 /** Searches for the key in the operator's secrets and other `folders`, and in a host's files and journal. */
 export async function assertNoCopy({ operator }: Site, host: Host, key: string, folders = ''): Promise<void> {
-  const search = (places: string) => `grep -rlF -D skip -e ${key} ${places} || [ $? = 1 ]`;
+  const search = (paths: string) => `grep -rlF -D skip -e ${key} ${paths} || [ $? = 1 ]`;
   assert.equal(await operator.run(search(`secrets ${folders}`)), '');
   assert.equal(await host.sh(search('/etc/colonnade /etc/systemd /var/lib/colonnade/crypto-kms')), '');
   assert.ok(!(await host.sh('journalctl --no-pager -o verbose')).includes(key));
@@ -70,10 +70,10 @@ export async function protectWithTpm(site: Site, host: Host): Promise<void> {
   const { operator } = site;
   const key = (await operator.run('cat secrets/root-key')).trim();
   await giveTpm(host);
-  await describeTpm(site);
-  const told = await operator.run('colonnade deploy apply --recovery-key recovery 2>&1');
-  assert.match(told, /The recovery key and 1 host can decrypt the root key\. Plain copies are deleted\./u);
-  assert.ok(!told.includes(key));
+  await addTpmToConfig(site);
+  const output = await operator.run('colonnade deploy apply --recovery-key recovery 2>&1');
+  assert.match(output, /The recovery key and 1 host can decrypt the root key\. Plain copies are deleted\./u);
+  assert.ok(!output.includes(key));
   await assertNoCopy(site, host, key);
   await site.untilRuns('colonnade pillar reveal password --root');
   assert.equal((await operator.run('age -d -i recovery secrets/root-key.age')).trim(), key);

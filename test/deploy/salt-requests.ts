@@ -9,8 +9,8 @@ import { masterConfigOf, type Operator } from './operator.ts';
 export type Answer = { askedMs: number; atMs: number; password: string | null; errors: string[] };
 
 /** Has a real Salt request a secret every second, until `stop` is called. */
-export async function startSaltRequests(operator: Operator, master = 'salt-east', changes: object = {}) {
-  const config = { ...(await masterConfigOf(operator, master)), ...changes };
+export async function startSaltRequests(operator: Operator, master = 'salt-east', overrides: object = {}) {
+  const config = { ...(await masterConfigOf(operator, master)), ...overrides };
   const { python, options } = await prepareSalt(operator.at(`asking-${master}`), config);
   const workers = path.join(import.meta.dirname, 'salt_workers.py');
   const salt = spawn('env', [...operator.enter, python, workers, 'web-1'], {
@@ -18,10 +18,10 @@ export async function startSaltRequests(operator: Operator, master = 'salt-east'
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const closed = once(salt, 'close');
-  const answers: Answer[] = [];
-  createInterface(salt.stdout).on('line', (line) => answers.push(JSON.parse(line)));
+  const results: Answer[] = [];
+  createInterface(salt.stdout).on('line', (line) => results.push(JSON.parse(line)));
   return {
-    answers: answers as readonly Answer[],
+    answers: results as readonly Answer[],
     /** Waits for each worker's last request. */
     async stop(): Promise<void> {
       salt.stdin.end();

@@ -20,20 +20,20 @@ const LATER_REQUESTS = 8;
 /**
  * Cuts a host's link while Salt requests a secret every second, and asserts that requests succeed again within the
  * promised time. The link stays down.
- * @param meanwhile called at the moment the link is cut
+ * @param onCut called at the moment the link is cut
  * @returns the milliseconds from the cut to the last failed request
  */
 export async function cutWhileSaltAsks(
   { operator }: Site,
   host: Host,
   password: string,
-  meanwhile?: () => Promise<void>,
+  onCut?: () => Promise<void>,
 ): Promise<number> {
   const { answers, stop } = await startSaltRequests(operator);
-  const isGood = (answer: Answer) => answer.password === password;
+  const isGood = (result: Answer) => result.password === password;
   let cutAtMs = 0;
-  const isTooLate = (answer: Answer) => !isGood(answer) && answer.atMs > cutAtMs + LIMIT_MS;
-  const isSettled = (answer: Answer) => isGood(answer) && answer.atMs > cutAtMs + RECOVERY_MS;
+  const isTooLate = (result: Answer) => !isGood(result) && result.atMs > cutAtMs + LIMIT_MS;
+  const isSettled = (result: Answer) => isGood(result) && result.atMs > cutAtMs + RECOVERY_MS;
   const hasRecovered = () =>
     answers.some(
       (_, end) =>
@@ -45,13 +45,13 @@ export async function cutWhileSaltAsks(
     await host.cutLink();
     cutAtMs = Date.now();
     const decided = waitFor('later requests', () => hasRecovered() || keepsFailing(), PATIENTLY);
-    await Promise.all([decided.then(stop), meanwhile?.()]);
+    await Promise.all([decided.then(stop), onCut?.()]);
   } finally {
     await stop();
   }
-  const failures = answers.filter((answer) => answer.atMs > cutAtMs && !isGood(answer));
-  const described = failures.map(({ atMs, errors }) => `${Math.round(atMs - cutAtMs)} ms: ${errors}`);
-  const report = `after the loss of ${host.address}:\n${described.join('\n')}`;
+  const failures = answers.filter((result) => result.atMs > cutAtMs && !isGood(result));
+  const failureLines = failures.map(({ atMs, errors }) => `${Math.round(atMs - cutAtMs)} ms: ${errors}`);
+  const report = `after the loss of ${host.address}:\n${failureLines.join('\n')}`;
   assert.ok(hasRecovered() && !keepsFailing(), report);
   return Math.round((failures.at(-1)?.atMs ?? cutAtMs) - cutAtMs);
 }

@@ -21,9 +21,9 @@ import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { skipWithoutProxy } from './programs.ts';
 
-const PATIENTLY = { limitMs: 60_000, everyMs: 250 };
+const LONG_WAIT = { limitMs: 60_000, everyMs: 250 };
 /** The recovery time that docs/operate/outages.md promises. */
-const IN_TIME = { limitMs: 20_000, everyMs: 250 };
+const RECOVERY_WAIT = { limitMs: 20_000, everyMs: 250 };
 const OPTIONS = { skip: skipWithoutNodes() || skipWithoutProxy(), timeout: 300_000 };
 
 /** A stand-in for a peer's API. It responds with its own address, and never finishes a response to /held. */
@@ -42,10 +42,10 @@ require('@nats-io/transport-node').connect({ servers, tls: { caFile }, user: 'sh
 
 /** Creates three network namespaces, numbered from 1. Only the last two have an API. */
 async function startPeers(t: TestContext) {
-  const owned = new AsyncDisposableStack();
-  t.after(() => owned.disposeAsync());
-  const dir = owned.use(await tempDir('peers')).path;
-  const network = owned.use(await startNetwork(3));
+  const resources = new AsyncDisposableStack();
+  t.after(() => resources.disposeAsync());
+  const dir = resources.use(await tempDir('peers')).path;
+  const network = resources.use(await startNetwork(3));
   for (const number of [1, 2, 3]) await shIn(dir, `ip -n ${network.namespace(number)} link set lo up`);
   const hosts = [1, 2, 3].map(network.address);
   const file = path.join(dir, 'colonnade.yaml');
@@ -55,7 +55,7 @@ async function startPeers(t: TestContext) {
   );
   const site = openInstallation(file, { version: '1', signal: t.signal, say() {}, createSecrets: true });
   return {
-    owned,
+    owned: resources,
     network,
     site,
     caFile: site.secrets.path('ca.crt'),
@@ -64,8 +64,10 @@ async function startPeers(t: TestContext) {
       const folder = path.join(dir, String(number));
       await mkdir(folder);
       for (const [name, content] of Object.entries(filesOf(site, { part, host: network.address(number) }))) {
-        const moved = String(content).replaceAll(configDir(part), folder).replaceAll(STATE_ROOT, folder);
-        await writeFile(path.join(folder, name), moved);
+        const relocatedContent = String(content)
+          .replaceAll(configDir(part), folder)
+          .replaceAll(STATE_ROOT, folder);
+        await writeFile(path.join(folder, name), relocatedContent);
       }
       return folder;
     },
@@ -74,7 +76,7 @@ async function startPeers(t: TestContext) {
       const logFile = path.join(dir, `${crypto.randomUUID()}.log`);
       const args = ['netns', 'exec', network.namespace(number), ...command];
       const child = await startChild({ command: 'ip', args, logFile, cwd: import.meta.dirname });
-      owned.defer(async () => {
+      resources.defer(async () => {
         child.signal('SIGKILL');
         await child.exited;
       });
@@ -115,26 +117,31 @@ test(
       const [response] = (await once(request, 'response')) as [IncomingMessage];
       return { request, response: response.on('error', () => {}) };
     };
-    const ask = async () => text((await send('GET', '/')).response);
-    const holdOn = (method: string, number: number) =>
+    const fetchPeerAddress = async () => text((await send('GET', '/')).response);
+    const holdRequest = (method: string, number: number) =>
       waitFor(
         `a ${method} on host ${number}`,
         async () => {
-          const held = await send(method, '/held');
-          return String(await once(held.response, 'data')) === network.address(number) ? held : undefined;
+          const heldRequest = await send(method, '/held');
+          return String(await once(heldRequest.response, 'data')) === network.address(number)
+            ? heldRequest
+            : undefined;
         },
-        PATIENTLY,
+        LONG_WAIT,
       );
-    const [waiting, upload] = [await holdOn('GET', 2), await holdOn('POST', 2)];
-    const others = [await holdOn('GET', 3), await holdOn('POST', 3)];
+    const [waiting, upload] = [await holdRequest('GET', 2), await holdRequest('POST', 2)];
+    const others = [await holdRequest('GET', 3), await holdRequest('POST', 3)];
 
     await network.setLink(2, 'down');
     // TCP does not send keepalives while data is unacknowledged.
     upload.request.write('second part');
-    assert.deepEqual(await Promise.all([ask(), ask()]), Array(2).fill(network.address(3)));
+    assert.deepEqual(
+      await Promise.all([fetchPeerAddress(), fetchPeerAddress()]),
+      Array(2).fill(network.address(3)),
+    );
     await Promise.all(
       Object.entries({ waiting, upload }).map(([name, { response }]) =>
-        waitFor(`the end of the request "${name}"`, () => response.destroyed, IN_TIME),
+        waitFor(`the end of the request "${name}"`, () => response.destroyed, RECOVERY_WAIT),
       ),
     );
     assert.ok(others.every(({ response }) => !response.destroyed));
@@ -149,12 +156,15 @@ test(
     const program = (await findNatsServer({ report() {} })).path;
     for (const number of [1, 2, 3])
       await start(number, program, '-c', `${await write('exchange', number)}/nats.conf`);
-    const [lost, survivor] = [network.address(1), `tls://${network.address(2)}:${site.ports.exchange}`];
+    const [lostAddress, survivor] = [
+      network.address(1),
+      `tls://${network.address(2)}:${site.ports.exchange}`,
+    ];
     // Connect pillar-api to the server that is about to be lost.
     const connectApi = () =>
       connectExchange({
         servers: natsUrl(site, 'exchange'),
-        hostName: lost,
+        hostName: lostAddress,
         caFile,
         key: site.secrets.get('exchange-key'),
         replicas: 3,
@@ -164,18 +174,18 @@ test(
         take: ({ accept }) => accept({ seq: 1, duplicate: false }),
         fitness: undefined,
       });
-    const peersOf = (port: number) =>
+    const listPeers = (port: number) =>
       shIn(
         '/',
-        `ip netns exec ${network.namespace(2)} ss -Htn state established 'dst ${lost} and ( sport = :${port} or dport = :${port} )'`,
+        `ip netns exec ${network.namespace(2)} ss -Htn state established 'dst ${lostAddress} and ( sport = :${port} or dport = :${port} )'`,
       );
-    const routed = async () => (await peersOf(site.ports.exchangeRoutes)) !== '';
-    await waitFor('the routes', routed, PATIENTLY);
-    const inbox = owned.use(await waitFor('the exchange', connectApi, PATIENTLY)).inboxOf('shop');
-    await waitFor('the inbox', () => inbox.prepare('first').then(() => true), PATIENTLY);
+    const hasRoute = async () => (await listPeers(site.ports.exchangeRoutes)) !== '';
+    await waitFor('the routes', hasRoute, LONG_WAIT);
+    const inbox = owned.use(await waitFor('the exchange', connectApi, LONG_WAIT)).inboxOf('shop');
+    await waitFor('the inbox', () => inbox.prepare('first').then(() => true), LONG_WAIT);
     const log = await start(1, process.execPath, '-e', CLIENT, survivor, caFile);
-    await waitFor('its login', async () => (await readFile(log, 'utf8')).includes('logged in'), PATIENTLY);
-    assert.notEqual(await peersOf(site.ports.exchange), '');
+    await waitFor('its login', async () => (await readFile(log, 'utf8')).includes('logged in'), LONG_WAIT);
+    assert.notEqual(await listPeers(site.ports.exchange), '');
 
     await network.setLink(1, 'down');
     const publish = async () => {
@@ -183,12 +193,16 @@ test(
       const nats = await connect({ servers: survivor, tls: { caFile }, ...login });
       return await nats.request('colonnade.publish.v1.shop', '{}').finally(() => nats.close());
     };
-    const hasNoClient = async () => (await peersOf(site.ports.exchange)) === '';
+    const hasNoClient = async () => (await listPeers(site.ports.exchange)) === '';
     await Promise.all([
-      waitFor('the routes to end', async () => !(await routed()), IN_TIME),
-      waitFor('a login and a publication', publish, IN_TIME),
-      waitFor('the inbox to store', () => inbox.put([{ id: 'a', payload: 'a' }]).then(() => true), IN_TIME),
-      waitFor('the client to be dropped', hasNoClient, PATIENTLY),
+      waitFor('the routes to end', async () => !(await hasRoute()), RECOVERY_WAIT),
+      waitFor('a login and a publication', publish, RECOVERY_WAIT),
+      waitFor(
+        'the inbox to store',
+        () => inbox.put([{ id: 'a', payload: 'a' }]).then(() => true),
+        RECOVERY_WAIT,
+      ),
+      waitFor('the client to be dropped', hasNoClient, LONG_WAIT),
     ]);
   },
 );

@@ -12,7 +12,7 @@ import { skipWithoutProxy } from './programs.ts';
 export const PATIENTLY = { limitMs: 240_000, everyMs: 1000 };
 /** The hook adds a line for each changed pillar. */
 export const HOOK_LOG = '/var/lib/colonnade/hook-runner/ran';
-const AUDIT = '/var/lib/colonnade/audit-sink';
+const AUDIT_DIR = '/var/lib/colonnade/audit-sink';
 
 export type Site = Awaited<ReturnType<typeof startSite>>;
 
@@ -24,10 +24,10 @@ export async function skipWithoutSite(): Promise<false | string> {
   return skipWithoutNodes() || skipWithoutSystemd() || skipWithoutProxy() || (await skipWithoutMongod());
 }
 
-export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT}/*.log`);
+export const auditOf = (host: Host): Promise<string> => host.sh(`cat ${AUDIT_DIR}/*.log`);
 
 /** Returns an empty string if the host's hook-runner has not run the hook yet. */
-const hookLogOf = (host: Host) => host.sh(`[ ! -e ${HOOK_LOG} ] || cat ${HOOK_LOG}`);
+const readHookLog = (host: Host) => host.sh(`[ ! -e ${HOOK_LOG} ] || cat ${HOOK_LOG}`);
 
 /** Boots the hosts. Nothing is installed yet. */
 export async function startSite(
@@ -35,16 +35,17 @@ export async function startSite(
   withheld: readonly string[] = [],
   controllers: readonly string[] = [],
 ) {
-  await using started = new AsyncDisposableStack();
-  const operator = started.use(await createOperator());
-  const hosts = started.use(await startHosts(hostCount, withheld, controllers));
-  const collector = started.use(await startSpanCollector(hosts.gateway));
+  await using setup = new AsyncDisposableStack();
+  const operator = setup.use(await createOperator());
+  const hosts = setup.use(await startHosts(hostCount, withheld, controllers));
+  const collector = setup.use(await startSpanCollector(hosts.gateway));
   await operator.run(`mkdir -p hooks.d/pillar-changed; cd hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
 
-  const untilRuns = (line: string) => waitFor(line, async () => `${await operator.run(line)}\n`, PATIENTLY);
+  const retryCommand = (line: string) =>
+    waitFor(line, async () => `${await operator.run(line)}\n`, PATIENTLY);
 
-  async function untilSaltGets(password: string): Promise<void> {
+  async function waitForSaltPassword(password: string): Promise<void> {
     const hasArrived = async () => {
       const pillar = await compileInSalt(operator, 'salt-east', 'web-1');
       assert.equal(pillar.password, password, JSON.stringify(pillar));
@@ -65,17 +66,17 @@ printf '#!/bin/sh\\necho ran >>${HOOK_LOG}\\n' >10-note; chmod +x 10-note`);
     assert.equal(await readEstate(), backedUp.estate);
     // A single host has no Sentinels, so Salt's configuration must be regenerated.
     await operator.run('colonnade deploy master salt-east');
-    await untilSaltGets(password);
+    await waitForSaltPassword(password);
     const audit = new Set((await auditOf(first)).split('\n'));
     assert.deepEqual(
       backedUp.audit.split('\n').filter((line) => !audit.has(line)),
       [],
     );
-    assert.equal(await hookLogOf(first), backedUp.hooks, 'no hook runs again');
+    assert.equal(await readHookLog(first), backedUp.hooks, 'no hook runs again');
     assert.match(await operator.run('colonnade hooks history --event pillar-changed --json'), /10-note/u);
-    await untilRuns(`rm -rf log; mkdir log; ssh ${hosts.ssh.join(' ')} ${first.address} tar -c -C ${AUDIT} . | tar -x -C log
+    await retryCommand(`rm -rf log; mkdir log; ssh ${hosts.ssh.join(' ')} ${first.address} tar -c -C ${AUDIT_DIR} . | tar -x -C log
 colonnade audit verify --log log/audit.log`);
-    const report = await untilRuns('colonnade doctor');
+    const report = await retryCommand('colonnade doctor');
     assert.match(report, /^ok +backup +the last one .* 0 days old/mu);
     assert.match(report, /^ok +proven backup +the last one .* 0 days old/mu);
   }
@@ -84,7 +85,10 @@ colonnade audit verify --log log/audit.log`);
    * Asserts that a change after a restore runs its hook once on the first of these hosts, and appears in the audit log
    * of each.
    */
-  async function assertGoesOn(sinks: readonly [Host, ...Host[]], backedUp: Contents): Promise<void> {
+  async function assertWorksAfterRestore(
+    sinks: readonly [Host, ...Host[]],
+    backedUp: Contents,
+  ): Promise<void> {
     await operator.run('colonnade pillar create afterwards --root --value 1');
     const hasRunOnce = async () => (await sinks[0].sh(`cat ${HOOK_LOG}`)) === `${backedUp.hooks}ran\n`;
     await waitFor('its hook', hasRunOnce, PATIENTLY);
@@ -92,29 +96,29 @@ colonnade audit verify --log log/audit.log`);
       await waitFor('its audit record', async () => (await auditOf(host)).includes('afterwards'), PATIENTLY);
   }
 
-  const kept = started.move();
+  const resources = setup.move();
   return {
     operator,
     hosts,
     collector,
-    untilRuns,
-    untilSaltGets,
+    untilRuns: retryCommand,
+    untilSaltGets: waitForSaltPassword,
     assertRestored,
-    assertGoesOn,
+    assertGoesOn: assertWorksAfterRestore,
     /** Writes `colonnade.yaml`, by default for all hosts. */
-    describeAs: (changes: object = {}) =>
+    describeAs: (overrides: object = {}) =>
       operator.describe({
         hosts: hosts.all.map(({ address }) => address),
         url: `https://${hosts.all[1].address}:8443`,
         ssh: hosts.ssh,
         settings: { 'pillar-merger': collector.env, 'crypto-kms': collector.env },
-        ...changes,
+        ...overrides,
       }),
     readContents: async (first: Host, leader = first): Promise<Contents> => ({
       estate: await readEstate(),
       audit: await auditOf(first),
-      hooks: await hookLogOf(leader),
+      hooks: await readHookLog(leader),
     }),
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

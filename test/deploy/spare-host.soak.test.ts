@@ -13,14 +13,19 @@ describe('three hosts and a spare', { skip: await skipWithoutSite(), timeout: 3_
   let site: Site;
   let operator: Operator;
   let [a, b, c, d] = [] as unknown as [Host, Host, Host, Host];
-  const describeOn = (hosts: readonly Host[], more: object = {}) =>
-    site.describeAs({ hosts: hosts.map(({ address }) => address), url: undefined, exchange: true, ...more });
+  const writeConfigForHosts = (hosts: readonly Host[], overrides: object = {}) =>
+    site.describeAs({
+      hosts: hosts.map(({ address }) => address),
+      url: undefined,
+      exchange: true,
+      ...overrides,
+    });
 
   before(async () => {
     site = await startSite(4);
     ({ operator } = site);
     [a, b, c, d] = site.hosts.all as [Host, Host, Host, Host];
-    await describeOn([a, b, c], { instances: INSTANCES });
+    await writeConfigForHosts([a, b, c], { instances: INSTANCES });
     await operator.run(`colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf first | colonnade pillar create password --root --secret`);
   });
@@ -44,7 +49,7 @@ printf first | colonnade pillar create password --root --secret`);
         [a, b, c].map((host) => host.sh('systemctl show -p MainPID colonnade-pillar-api-events-1')),
       );
     // The first host keeps its pillar-api, the second loses it, and the third never had one.
-    await describeOn([a, b, c], { instances: { ...INSTANCES, 'pillar-api': 1, events: 3 } });
+    await writeConfigForHosts([a, b, c], { instances: { ...INSTANCES, 'pillar-api': 1, events: 3 } });
     await operator.run(`colonnade deploy apply
 colonnade service create shop --type note --save shop; colonnade subscription set shop 'shop:*'`);
     assert.equal(await operator.run('colonnade deploy apply --dry-run'), '');
@@ -57,9 +62,9 @@ colonnade service create shop --type note --save shop; colonnade subscription se
     for (const [index, pid] of (await readPids()).entries()) assert.notEqual(pid, pids[index]);
     await publishAndReceive('resumed');
 
-    await describeOn([a, b, c], { instances: INSTANCES });
-    const applied = await operator.run('colonnade deploy apply 2>&1');
-    assert.equal(applied.match(/: stopped pillar-api-events-1/gu)?.length, 3, applied);
+    await writeConfigForHosts([a, b, c], { instances: INSTANCES });
+    const applyOutput = await operator.run('colonnade deploy apply 2>&1');
+    assert.equal(applyOutput.match(/: stopped pillar-api-events-1/gu)?.length, 3, applyOutput);
     await a.sh('test -e /etc/colonnade/pillar-api/start');
     await c.sh('test ! -e /etc/colonnade/pillar-api');
     await publishAndReceive('removed');
@@ -68,11 +73,11 @@ colonnade service create shop --type note --save shop; colonnade subscription se
 
   test('apply refuses to swap the audit logs, or to add a runner that would lack a hook', async () => {
     const dryRun = 'colonnade deploy apply --dry-run';
-    await describeOn([a, b, c], { instances: { 'audit-sink': [b.address, a.address] } });
+    await writeConfigForHosts([a, b, c], { instances: { 'audit-sink': [b.address, a.address] } });
     await operator.refused(dryRun, /cannot swap roles/u);
-    await describeOn([a, b, c], { instances: { 'hook-runner': [b.address, a.address] } });
+    await writeConfigForHosts([a, b, c], { instances: { 'hook-runner': [b.address, a.address] } });
     await operator.refused(dryRun, /list it first in instances\.hook-runner/u);
-    await describeOn([a, b, c], { instances: { 'hook-runner': 2 } });
+    await writeConfigForHosts([a, b, c], { instances: { 'hook-runner': 2 } });
     const veto = '/var/lib/colonnade/hook-runner/hooks.d/node-pre-deletion/10-veto';
     await a.sh(`cp /bin/false ${veto}`);
     await operator.refused(dryRun, /by hand on .*: node-pre-deletion\/10-veto\. /u);
@@ -83,9 +88,9 @@ colonnade service create shop --type note --save shop; colonnade subscription se
   test('the commands work while the first host is silent', async () => {
     await a.cutLink();
     await site.untilSaltGets('first');
-    await describeOn([a, b, c], { instances: { 'pillar-api': [a.address, c.address] } });
-    const applied = await operator.run('colonnade deploy apply 2>&1');
-    assert.match(applied, new RegExp(`${b.address}: stopped pillar-api.*${a.address} was skipped`, 'su'));
+    await writeConfigForHosts([a, b, c], { instances: { 'pillar-api': [a.address, c.address] } });
+    const applyOutput = await operator.run('colonnade deploy apply 2>&1');
+    assert.match(applyOutput, new RegExp(`${b.address}: stopped pillar-api.*${a.address} was skipped`, 'su'));
     await operator.run('colonnade deploy master salt-west; colonnade login <secrets/admin-token');
     const status = await operator.attempt('colonnade status');
     assert.match(status.stderr, /hook-runner does not answer/u);
@@ -93,23 +98,23 @@ colonnade service create shop --type note --save shop; colonnade subscription se
     const { stdout } = await operator.attempt('colonnade doctor');
     assert.match(stdout, new RegExp(`^FAULT host ${a.address} +unreachable`, 'mu'));
     assert.match(stdout, new RegExp(`^ok +Redis users on ${b.address}`, 'mu'));
-    const told = await operator.run('colonnade backup create degraded 2>&1');
-    assert.match(told, /lacks the first audit log.*lacks hook-runner's folder/su);
+    const output = await operator.run('colonnade backup create degraded 2>&1');
+    assert.match(output, /lacks the first audit log.*lacks hook-runner's folder/su);
     assert.match(await operator.run('colonnade backup drill degraded'), /^decrypted +2$/mu);
   });
 
   test('apply asks before it restarts a server that the majority needs', async () => {
-    await describeOn([a, b, c], { streams: { audit_mib: 5000 } });
+    await writeConfigForHosts([a, b, c], { streams: { audit_mib: 5000 } });
     await operator.refused('colonnade deploy apply', /restart nats while a host is missing.*add --yes/u);
   });
 
   test('the spare replaces the first host, after which another host can fail', async () => {
     await a.destroy();
-    await describeOn([b, c, d]);
+    await writeConfigForHosts([b, c, d]);
     await operator.refused('colonnade deploy apply --yes', /put the spare at its position/u);
-    await describeOn([d, b, c]);
-    const applied = await operator.run('colonnade deploy apply --yes 2>&1');
-    assert.match(applied, /--renew nats-routes .*A Sentinel has moved/su);
+    await writeConfigForHosts([d, b, c]);
+    const applyOutput = await operator.run('colonnade deploy apply --yes 2>&1');
+    assert.match(applyOutput, /--renew nats-routes .*A Sentinel has moved/su);
     await operator.run('colonnade deploy master salt-east');
     assert.match(await site.untilRuns('colonnade doctor'), /stream AUDIT +3 of 3 copies/u);
     await operator.run('colonnade pillar create afterwards --root --value 1');
@@ -121,7 +126,7 @@ colonnade service create shop --type note --save shop; colonnade subscription se
 
   test('a backup taken without the first host restores onto one host, with the earlier audit records', async () => {
     await Promise.all([c.destroy(), d.destroy(), b.boot()]);
-    await describeOn([b]);
+    await writeConfigForHosts([b]);
     await operator.run('colonnade backup restore degraded; . ./cli.env; colonnade deploy master salt-east');
     await site.untilSaltGets('first');
     await b.sh('grep -q password /var/lib/colonnade/audit-sink/earlier/audit.log');

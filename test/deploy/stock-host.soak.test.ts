@@ -69,9 +69,9 @@ printf first | colonnade pillar create password --root --secret`);
 
   test('without an archive, a program comes from the tools cache', async () => {
     await host.sh('rm -r /opt/colonnade/runtime/nats-server-*');
-    const told = await site.operator.run(`export COLONNADE_CACHE='${toolsCache(process.env)}'
+    const output = await site.operator.run(`export COLONNADE_CACHE='${toolsCache(process.env)}'
 colonnade deploy apply 2>&1`);
-    assert.match(told, /unpacking nats-server-[\d.]+$/mu);
+    assert.match(output, /unpacking nats-server-[\d.]+$/mu);
     await host.sh('/opt/colonnade/runtime/nats-server-*/bin/nats-server --version');
   });
 });

@@ -30,17 +30,17 @@ describe('an installation on three hosts', { skip: await skipWithoutSite(), time
   let backedUp: Contents;
   const untriedExamples = new Set(onHosts);
 
-  async function runExample(example: string, more = ''): Promise<string> {
+  async function runExample(example: string, extraArgs = ''): Promise<string> {
     untriedExamples.delete(example);
-    return await operator.run(`${commandLine(example)} ${more}`);
+    return await operator.run(`${commandLine(example)} ${extraArgs}`);
   }
 
-  const placement = (kms: readonly Host[], more: object = {}) => ({
-    instances: { 'hook-runner': 2, 'crypto-kms': kms.map(({ address }) => address), ...more },
+  const buildPlacement = (kms: readonly Host[], extraInstances: object = {}) => ({
+    instances: { 'hook-runner': 2, 'crypto-kms': kms.map(({ address }) => address), ...extraInstances },
   });
-  const first = () => placement([a, c]);
-  const scaled = () => placement([a, b], { 'pillar-merger': 4 });
-  const single = () => ({
+  const first = () => buildPlacement([a, c]);
+  const buildScaledConfig = () => buildPlacement([a, b], { 'pillar-merger': 4 });
+  const buildSingleHostConfig = () => ({
     hosts: [b.address],
     url: undefined,
     ports: { api: 443, redis: 7380, 'crypto-kms': 9082 },
@@ -121,7 +121,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
       );
       await c.sh('umount /var/lib/colonnade/proxy');
       await operator.run('colonnade master delete salt-west --yes');
-      const faults = [
+      const problems = [
         'clock .*NTP',
         'disk .*proxy',
         'Redis users .*salt-west',
@@ -130,7 +130,7 @@ echo 'const { now } = Date; Date.now = () => now() + 370 * 86400000' >next-year.
         'backup +none yet',
         'proven backup +none yet',
       ];
-      for (const fault of faults) assert.match(stdout, new RegExp(`FAULT ${fault}`, 'u'));
+      for (const problem of problems) assert.match(stdout, new RegExp(`FAULT ${problem}`, 'u'));
     },
   );
 
@@ -151,9 +151,9 @@ colonnade deploy apply --yes`);
     assert.equal(await findLeader([a, b]), a);
     const takeover = await prepareTakeover(site, b);
     const search = await beginAuditSearch(site, c);
-    const idsOf = async (host: Host) => new Set((await auditOf(host)).match(/"auditID":"[^"]+"/gu));
-    const recorded = await idsOf(a);
-    assert.ok(recorded.size > 0);
+    const readAuditIds = async (host: Host) => new Set((await auditOf(host)).match(/"auditID":"[^"]+"/gu));
+    const recordedIds = await readAuditIds(a);
+    assert.ok(recordedIds.size > 0);
     const readRuns = async () =>
       JSON.parse(await site.untilRuns('colonnade hooks history --event pillar-changed --json')).items;
     const firstRun = (await readRuns()).at(-1);
@@ -168,10 +168,15 @@ colonnade deploy apply --yes`);
     // A write that fails during the failover may still have been stored, and repeating it would add a version.
     await site.untilRuns(`shown=$(colonnade pillar reveal password --root)
 case $shown in *second*) ;; *) printf second | colonnade pillar replace password --root ;; esac`);
-    await waitFor('the copy of the audit log', async () => recorded.isSubsetOf(await idsOf(b)), PATIENTLY);
-    const lost = `The host ${a.address} does not answer`;
-    const isNamed = async () => (await operator.attempt('colonnade health')).stdout.includes(lost);
-    await waitFor('health to name the host', isNamed, PATIENTLY);
+    await waitFor(
+      'the copy of the audit log',
+      async () => recordedIds.isSubsetOf(await readAuditIds(b)),
+      PATIENTLY,
+    );
+    const lostHostMessage = `The host ${a.address} does not answer`;
+    const isReported = async () =>
+      (await operator.attempt('colonnade health')).stdout.includes(lostHostMessage);
+    await waitFor('health to name the host', isReported, PATIENTLY);
     const skipped = new RegExp(`${a.address} was skipped`, 'u');
     assert.match(await operator.run('colonnade deploy master salt-east 2>&1'), skipped);
     await operator.run(`colonnade backup create without-a
@@ -184,13 +189,13 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     assert.match(stdout, new RegExp(`FAULT mongodb on ${a.address}`, 'u'));
     assert.match(stdout, /FAULT rights on .*kms-root-key/u);
 
-    const applied = await operator.run('colonnade deploy apply 2>&1');
-    assert.doesNotMatch(applied, /restarted/u);
+    const applyOutput = await operator.run('colonnade deploy apply 2>&1');
+    assert.doesNotMatch(applyOutput, /restarted/u);
     await site.untilRuns('colonnade doctor');
     assert.equal(await findLeader([a, b]), b);
     assert.deepEqual((await readRuns()).at(-1), firstRun);
     await search.assertStillFound();
-    await waitFor('health to see the host again', async () => !(await isNamed()), PATIENTLY);
+    await waitFor('health to see the host again', async () => !(await isReported()), PATIENTLY);
   });
 
   test('its servers cannot be removed by accident', async () => {
@@ -199,10 +204,10 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('changing instances adds a merger and moves crypto-kms without restarting anything else', async () => {
-    await site.describeAs(scaled());
-    const applied = await operator.run('colonnade deploy apply 2>&1');
+    await site.describeAs(buildScaledConfig());
+    const applyOutput = await operator.run('colonnade deploy apply 2>&1');
     assert.deepEqual(
-      applied.match(/^\S+: (?:started|restarted|reloaded|stopped) .*/gmu)?.sort(),
+      applyOutput.match(/^\S+: (?:started|restarted|reloaded|stopped) .*/gmu)?.sort(),
       [
         `${a.address}: started pillar-merger-2`,
         `${b.address}: started crypto-kms`,
@@ -217,7 +222,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   soakTest('an upgrade replaces every service while the API keeps responding', async () => {
-    await site.describeAs({ ...scaled(), release: 'second.tar.gz' });
+    await site.describeAs({ ...buildScaledConfig(), release: 'second.tar.gz' });
     const [ca, token] = await Promise.all(
       ['ca.crt', 'admin-token'].map((name) => readFile(operator.at(`secrets/${name}`), 'utf8')),
     );
@@ -234,14 +239,14 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
     // A request that reaches a stopping process is told to retry.
     assert.match(`${statuses.join(' ')} `, /^((503 )?200 )+$/u);
     assert.doesNotMatch(await upgrade, /restarted (nats|mongodb|redis)/u);
-    const everywhere = ['pillar-api', 'pillar-merger'];
-    const onTwo = ['audit-sink', 'crypto-kms', 'hook-runner'];
-    for (const [host, more] of [
-      [a, [...onTwo, 'pillar-merger']],
-      [b, onTwo],
+    const servicesOnAllHosts = ['pillar-api', 'pillar-merger'];
+    const servicesOnTwoHosts = ['audit-sink', 'crypto-kms', 'hook-runner'];
+    for (const [host, extraServices] of [
+      [a, [...servicesOnTwoHosts, 'pillar-merger']],
+      [b, servicesOnTwoHosts],
       [c, []],
     ] as const) {
-      await assertRunsSecondRelease(host, [...everywhere, ...more]);
+      await assertRunsSecondRelease(host, [...servicesOnAllHosts, ...extraServices]);
     }
   });
 
@@ -256,20 +261,23 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
 
   test('the backup can be restored with the root key onto one empty host, with SQLite and different ports', async () => {
     await Promise.all([a.destroy(), b.destroy().then(b.boot), c.destroy()]);
-    await site.describeAs(single());
+    await site.describeAs(buildSingleHostConfig());
     await operator.run('mv secrets lost; mkdir secrets; cp lost/root-key lost/last-proven-backup secrets');
     await operator.run('mv hooks.d lost');
-    const told = await runExample('backup restore backups/monday', '2>&1');
-    assert.match(told, /The master salt-east gets no pillars yet\. Run "colonnade deploy master salt-east"/u);
+    const output = await runExample('backup restore backups/monday', '2>&1');
+    assert.match(
+      output,
+      /The master salt-east gets no pillars yet\. Run "colonnade deploy master salt-east"/u,
+    );
     await operator.run('diff -r lost/hooks.d hooks.d');
     await site.assertRestored(b, backedUp, 'second');
     assert.match(await auditOf(b), /"resource":"tokens".*"subresource":"bootstrap"/u);
   });
 
   test('a restore over a running host sets its data aside, and hooks and auditing continue', async () => {
-    const told = await runExample('backup restore backups/monday --replace', '--yes --verify 2>&1');
+    const output = await runExample('backup restore backups/monday --replace', '--yes --verify 2>&1');
     // The previous test gave the master a token that is newer than the backup.
-    assert.match(told, /the master salt-east may get no pillars/u);
+    assert.match(output, /the master salt-east may get no pillars/u);
     await operator.run('colonnade deploy master salt-east');
     await b.sh('ls /var/lib/colonnade/replaced-*/pillar-api/estate.db');
     await site.assertGoesOn([b], backedUp);
@@ -295,18 +303,18 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
       /installed with another root key/u,
     );
     await operator.run('rm -r other/secrets');
-    await site.describeAs({ ...single(), streams: { audit_mib: 100 } });
+    await site.describeAs({ ...buildSingleHostConfig(), streams: { audit_mib: 100 } });
     await operator.refused('colonnade deploy provision', /removes something.*--shrink/u);
-    await site.describeAs(single());
+    await site.describeAs(buildSingleHostConfig());
     await operator.refused('mv secrets/masters kept; colonnade deploy apply', /would be locked out/u);
     await operator.run('mv kept secrets/masters');
   });
 
   test('a backup needs its root key and its checksums, but no row counts', async () => {
-    const elsewhere = 'colonnade backup restore backups/monday --file other/colonnade.yaml';
-    await operator.refused(elsewhere, /root-key is missing/u);
+    const restoreOther = 'colonnade backup restore backups/monday --file other/colonnade.yaml';
+    await operator.refused(restoreOther, /root-key is missing/u);
     await operator.refused(
-      `mkdir -p other/secrets; openssl rand -base64 32 >other/secrets/root-key; ${elsewhere}`,
+      `mkdir -p other/secrets; openssl rand -base64 32 >other/secrets/root-key; ${restoreOther}`,
       /not the root key of this backup/u,
     );
     await operator.refused(
@@ -320,7 +328,7 @@ case $shown in *second*) ;; *) printf second | colonnade pillar replace password
   });
 
   test('an upgrade replaces every service on a single host', async () => {
-    await site.describeAs({ ...single(), release: 'second.tar.gz' });
+    await site.describeAs({ ...buildSingleHostConfig(), release: 'second.tar.gz' });
     assert.doesNotMatch(await operator.run('colonnade deploy apply 2>&1'), /restarted (nats|redis)/u);
     await assertRunsSecondRelease(b, [
       'audit-sink',

@@ -12,17 +12,17 @@ import { startSaltRequests } from './salt-requests.ts';
 import type { Site } from './site.ts';
 
 const EVENT_LOG = '/var/lib/colonnade/hook-runner/events';
-const WRITE_MS = 15_000;
+const WRITE_TIMEOUT_MS = 15_000;
 /** Traffic counts as steady once this many requests and writes in a row have succeeded. */
-const STEADY = 15;
-const RECOVERY = { limitMs: 90_000, everyMs: 500 };
+const STEADY_STREAK = 15;
+const RECOVERY_WAIT = { limitMs: 90_000, everyMs: 500 };
 
 /** The secret is the time at which it was written, so a later one is always greater. */
-type Write = { askedMs: number; atMs: number; error?: string };
+type Attempt = { askedMs: number; atMs: number; error?: string };
 
 /** Installs three hosts with a standby hook-runner, a hook that records its event, and a secret for Salt. */
-export async function installForTraffic(site: Site, changes: object = {}): Promise<void> {
-  await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, ...changes });
+export async function installForTraffic(site: Site, overrides: object = {}): Promise<void> {
+  await site.describeAs({ settings: {}, instances: { 'hook-runner': 2 }, ...overrides });
   await site.operator.run(`printf '#!/bin/sh\\necho $COLONNADE_EVENT_ID >>${EVENT_LOG}\\n' >hooks.d/pillar-changed/10-note
 colonnade deploy apply; . ./cli.env; colonnade deploy master salt-east
 printf t0 | colonnade pillar create password --root --secret`);
@@ -44,75 +44,85 @@ const readEvents = async (host: Host): Promise<string[]> =>
 export async function underTraffic(
   site: Site,
   t: TestContext,
-  work: (untilSteady: () => Promise<void>) => Promise<void>,
+  work: (waitUntilSteady: () => Promise<void>) => Promise<void>,
   proxies: readonly Host[] = site.hosts.all,
 ): Promise<number> {
   const salt = await startSaltRequests(site.operator);
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(salt.stop);
   const writer = await startWrites(site, proxies);
-  const requests = (): Write[] =>
+  const listRequests = (): Attempt[] =>
     salt.answers.map(({ password, errors, ...times }) =>
       password === null ? { ...times, error: String(errors) } : times,
     );
   let startMs = Date.now();
-  const failuresOf = (all: readonly Write[]) => all.filter(({ atMs, error }) => atMs > startMs && error);
-  const report = (what: string, all: readonly Write[]) =>
-    failuresOf(all).map(
-      ({ atMs, error }) => `${what} at ${((atMs - startMs) / 1000).toFixed(1)} s: ${error}`,
+  const listFailures = (attempts: readonly Attempt[]) =>
+    attempts.filter(({ atMs, error }) => atMs > startMs && error);
+  const describeFailures = (label: string, attempts: readonly Attempt[]) =>
+    listFailures(attempts).map(
+      ({ atMs, error }) => `${label} at ${((atMs - startMs) / 1000).toFixed(1)} s: ${error}`,
     );
-  async function untilSteady(inRow = STEADY): Promise<void> {
+  async function waitUntilSteady(streak = STEADY_STREAK): Promise<void> {
     const sinceMs = Date.now();
-    const isSteady = (all: readonly Write[]) =>
-      all.length >= inRow && all.slice(-inRow).every(({ askedMs, error }) => askedMs > sinceMs && !error);
-    await waitFor('steady traffic', () => isSteady(requests()) && isSteady(writer.writes), RECOVERY);
+    const isSteady = (attempts: readonly Attempt[]) =>
+      attempts.length >= streak &&
+      attempts.slice(-streak).every(({ askedMs, error }) => askedMs > sinceMs && !error);
+    await waitFor('steady traffic', () => isSteady(listRequests()) && isSteady(writer.writes), RECOVERY_WAIT);
   }
   try {
-    await untilSteady(3);
+    await waitUntilSteady(3);
     startMs = Date.now();
-    await work(untilSteady);
-    await untilSteady(5);
+    await work(waitUntilSteady);
+    await waitUntilSteady(5);
   } finally {
     await Promise.all([writer.stop(), salt.stop()]);
-    const [failed, unwritten] = [report('Salt', requests()), report('a write', writer.writes)];
-    t.diagnostic(`${failed.length} of Salt's requests and ${unwritten.length} writes failed`);
-    for (const line of [...failed, ...unwritten]) t.diagnostic(line);
+    const [failedRequests, failedWrites] = [
+      describeFailures('Salt', listRequests()),
+      describeFailures('a write', writer.writes),
+    ];
+    t.diagnostic(`${failedRequests.length} of Salt's requests and ${failedWrites.length} writes failed`);
+    for (const line of [...failedRequests, ...failedWrites]) t.diagnostic(line);
   }
   for (const { askedMs, password } of salt.answers) {
     const last = writer.writes.findLast(({ atMs, error }) => atMs < askedMs && !error);
     if (password !== null && last) assert.ok(Number(password.slice(1)) >= last.askedMs, 'a stale pillar');
   }
   await writer.assertAllStored();
-  const events = (await Promise.all(site.hosts.all.map(readEvents))).flat();
-  assert.ok(events.length > 0);
-  assert.equal(new Set(events).size, events.length, 'a hook ran twice');
-  return failuresOf(requests()).length;
+  const eventIds = (await Promise.all(site.hosts.all.map(readEvents))).flat();
+  assert.ok(eventIds.length > 0);
+  assert.equal(new Set(eventIds).size, eventIds.length, 'a hook ran twice');
+  return listFailures(listRequests()).length;
 }
 
 async function startWrites({ operator }: Site, proxies: readonly Host[]) {
   const read = (name: string) => readFile(operator.at(`secrets/${name}`), 'utf8');
   const [ca, token] = await Promise.all([read('ca.crt'), read('admin-token')]);
   const { pid } = JSON.parse(await operator.run('colonnade pillar get password --root --json'));
-  const writes: Write[] = [];
+  const writes: Attempt[] = [];
   let acknowledgedClock = 0;
-  let lost = 0;
+  let lostWrites = 0;
 
-  async function send(method: string, path = '', more: object = {}, body?: object) {
+  async function send(method: string, path = '', extraHeaders: object = {}, body?: object) {
     const { address } = proxies[writes.length % proxies.length] as Host;
-    const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json', ...more };
-    const options = { method, ca, headers, agent: false, signal: AbortSignal.timeout(WRITE_MS) };
+    const headers = {
+      authorization: `Bearer ${token.trim()}`,
+      'content-type': 'application/json',
+      ...extraHeaders,
+    };
+    const options = { method, ca, headers, agent: false, signal: AbortSignal.timeout(WRITE_TIMEOUT_MS) };
     const request = https.request(`https://${address}:8443/pillars/${pid}${path}`, options);
     // A reset after the headers also fails the body, but the request would throw it as an uncaught error.
     request.on('error', () => {});
-    const [answer] = await once(request.end(JSON.stringify(body)), 'response');
-    const got = (await json(answer)) as { etag: string; clock: number; detail: string };
-    if (answer.statusCode !== 200) throw new Error(`${address} answered ${answer.statusCode}: ${got.detail}`);
-    return got;
+    const [response] = await once(request.end(JSON.stringify(body)), 'response');
+    const responseBody = (await json(response)) as { etag: string; clock: number; detail: string };
+    if (response.statusCode !== 200)
+      throw new Error(`${address} answered ${response.statusCode}: ${responseBody.detail}`);
+    return responseBody;
   }
 
   async function readEtag(): Promise<string> {
     const { etag, clock } = await send('GET');
-    if (clock < acknowledgedClock) lost += 1;
+    if (clock < acknowledgedClock) lostWrites += 1;
     return etag;
   }
 
@@ -122,24 +132,24 @@ async function startWrites({ operator }: Site, proxies: readonly Host[]) {
       const condition = { 'if-match': await readEtag() };
       acknowledgedClock = (await send('POST', '/replace', condition, { value: `t${askedMs}` })).clock;
       writes.push({ askedMs, atMs: Date.now() });
-    } catch (thrown) {
-      writes.push({ askedMs, atMs: Date.now(), error: String(thrown) });
+    } catch (error) {
+      writes.push({ askedMs, atMs: Date.now(), error: String(error) });
     }
   }
 
   let isStopped = false;
-  const ended = (async () => {
+  const writeLoop = (async () => {
     while (!isStopped) await Promise.all([write(), sleep(1000)]);
   })();
   return {
-    writes: writes as readonly Write[],
+    writes: writes as readonly Attempt[],
     async stop(): Promise<void> {
       isStopped = true;
-      await ended;
+      await writeLoop;
     },
     async assertAllStored(): Promise<void> {
       await readEtag();
-      assert.equal(lost, 0, 'a write was lost');
+      assert.equal(lostWrites, 0, 'a write was lost');
     },
   };
 }

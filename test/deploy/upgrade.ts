@@ -9,8 +9,8 @@ import { installRelease } from '../upgrade/release.ts';
 import type { Site } from './site.ts';
 
 /** Writes `colonnade.yaml` without the span collector's settings. */
-export const describeAs = (site: Site, changes: object = {}): Promise<void> =>
-  site.describeAs({ settings: {}, ...changes });
+export const describeAs = (site: Site, overrides: object = {}): Promise<void> =>
+  site.describeAs({ settings: {}, ...overrides });
 
 /** Installs a release with its own CLI, adds a master and a secret, and points `colonnade.yaml` at this version. */
 export async function installWith(commit: string, site: Site): Promise<void> {
@@ -55,8 +55,8 @@ async function upgradeUnderLoad(site: Site, t: TestContext): Promise<void> {
       ca,
       headers: { authorization: `Bearer ${token?.trim()}` },
     });
-    const answered = once(request, 'response').then(([response]) => response.resume().statusCode);
-    statuses.push(await answered.catch(({ code }) => code));
+    const pendingStatus = once(request, 'response').then(([response]) => response.resume().statusCode);
+    statuses.push(await pendingStatus.catch(({ code }) => code));
   }
   const failed = statuses.filter((status) => status !== 200);
   t.diagnostic(`${statuses.length} requests; others than 200: ${failed.join(' ') || 'none'}`);

@@ -25,7 +25,7 @@ describe('the audit log of a full installation', () => {
   });
   after(() => stack[Symbol.asyncDispose]());
 
-  const lines = async () =>
+  const readLogLines = async () =>
     (await readFile(stack.stack.auditLog, 'utf8'))
       .trimEnd()
       .split('\n')
@@ -38,15 +38,15 @@ describe('the audit log of a full installation', () => {
     await api.call('POST', '/collections', fromPlain({ id: 'db', name: 'db' }));
     await stack.stack.sink.restart();
     const writes = await waitFor('both writes', async () => {
-      const found = (await lines()).filter(
-        (l) => l.verb === 'create' && l.objectRef?.resource === 'collections',
+      const records = (await readLogLines()).filter(
+        (line) => line.verb === 'create' && line.objectRef?.resource === 'collections',
       );
-      return found.length >= 4 ? found : undefined;
+      return records.length >= 4 ? records : undefined;
     });
     const byId = Map.groupBy(writes, ({ auditID }) => auditID);
     assert.equal(byId.size, 2);
     for (const stages of byId.values())
-      assert.deepEqual(stages.map((s) => s.stage).sort(), ['RequestReceived', 'ResponseComplete']);
+      assert.deepEqual(stages.map((record) => record.stage).sort(), ['RequestReceived', 'ResponseComplete']);
     assert.ok(writes.every(({ user }) => user.username === 'bootstrap-admin'));
   });
 });
@@ -54,31 +54,31 @@ describe('the audit log of a full installation', () => {
 describe('the example in docs/security/audit.md', () => {
   let stack: TestStack;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   before(async () => {
-    const dir = owned.use(await tempDir('audit-example'));
-    const [policy] = await yamlOf('docs/security/audit.md');
+    const dir = resources.use(await tempDir('audit-example'));
+    const [policy] = await readYamlBlocks('docs/security/audit.md');
     const auditPolicyFile = path.join(dir.path, 'policy.yaml');
     await writeFile(auditPolicyFile, policy ?? '');
-    webhook = owned.use(await startWebhook());
+    webhook = resources.use(await startWebhook());
     const auditWebhookFile = await writeKubeconfig(dir.path, { server: webhook.url });
-    stack = owned.use(await stackForTests({ auditPolicyFile, auditWebhookFile, env: FAST_WEBHOOK }));
+    stack = resources.use(await stackForTests({ auditPolicyFile, auditWebhookFile, env: FAST_WEBHOOK }));
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('produces the documented records in the log and at the webhook', async () => {
     const { api } = stack;
-    const create = (name: string, more: object) =>
-      api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', name, ...more }));
+    const create = (name: string, fields: object) =>
+      api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', name, ...fields }));
     await create('motd_today', { value: 'good morning' });
-    const made = await create('db_password', { value: 's3cret', is_secret: true });
-    const { pid } = toPlain(made.value ?? null) as { pid: string };
+    const response = await create('db_password', { value: 's3cret', is_secret: true });
+    const { pid } = toPlain(response.value ?? null) as { pid: string };
     await api.call('POST', `/pillars/${pid}/reveal`);
     await api.call('GET', '/collections');
 
-    const ofUser = (events: readonly Value[]) =>
+    const selectUserRecords = (events: readonly Value[]) =>
       events
-        .map((event) => toPlain(event) as unknown as Recorded)
+        .map((event) => toPlain(event) as unknown as AuditRecord)
         .filter(({ user, userAgent }) => user.username === 'bootstrap-admin' && userAgent !== 'pillar-api')
         .map(({ verb, stage, objectRef = {}, ...bodies }) => ({
           what: [verb, objectRef.subresource, objectRef.name, stage].filter(Boolean).join(' '),
@@ -86,49 +86,50 @@ describe('the example in docs/security/audit.md', () => {
           response: (bodies.responseObject as { value?: unknown } | undefined)?.value,
         }));
     // All three requests have a minimum audit level, so they are recorded even at the stage that the policy omits.
-    const begun = (what: string) => ({ what, request: undefined, response: undefined });
-    const wanted = [
-      begun('create motd_today RequestReceived'),
+    const buildReceivedRecord = (what: string) => ({ what, request: undefined, response: undefined });
+    const expected = [
+      buildReceivedRecord('create motd_today RequestReceived'),
       { what: 'create motd_today ResponseComplete', request: 'good morning', response: 'good morning' },
-      begun('create db_password RequestReceived'),
+      buildReceivedRecord('create db_password RequestReceived'),
       { what: 'create db_password ResponseComplete', request: '*******', response: '*******' },
-      begun('create reveal db_password RequestReceived'),
+      buildReceivedRecord('create reveal db_password RequestReceived'),
       { what: 'create reveal db_password ResponseComplete', request: undefined, response: undefined },
     ];
-    const inLog = async () => (await readFile(stack.stack.auditLog, 'utf8')).trimEnd().split('\n');
-    const logged = await waitFor('the log', async () => {
-      const found = ofUser((await inLog()).map((line) => parseValue(line)));
-      return found.length >= wanted.length ? found : undefined;
+    const readLog = async () => (await readFile(stack.stack.auditLog, 'utf8')).trimEnd().split('\n');
+    const loggedRecords = await waitFor('the log', async () => {
+      const records = selectUserRecords((await readLog()).map((line) => parseValue(line)));
+      return records.length >= expected.length ? records : undefined;
     });
-    assert.deepEqual(logged, wanted);
-    const sent = await waitFor('the webhook', () => {
-      const found = ofUser(webhook.taken);
-      return found.length >= wanted.length ? found : undefined;
+    assert.deepEqual(loggedRecords, expected);
+    const sentRecords = await waitFor('the webhook', () => {
+      const records = selectUserRecords(webhook.taken);
+      return records.length >= expected.length ? records : undefined;
     });
-    assert.deepEqual(sent, wanted);
-    assert.ok(!(await inLog()).join('').includes('s3cret'));
+    assert.deepEqual(sentRecords, expected);
+    assert.ok(!(await readLog()).join('').includes('s3cret'));
   });
 });
 
 test('every audit metric that has an alert rule is exported from startup', async () => {
   await using stack = await stackForTests();
   const rules = await readFile(path.join(import.meta.dirname, '../../infra/monitoring/alerts.yaml'), 'utf8');
-  const namesIn = (text: string) => new Set(text.match(/colonnade_audit_[a-z_]+(?:\{[a-z]+="[a-z]+"\})?/gu));
-  assert.ok(namesIn(rules).size >= 8);
-  const told = await waitFor('the sink to look at the stream', async () => {
+  const findMetricNames = (text: string) =>
+    new Set(text.match(/colonnade_audit_[a-z_]+(?:\{[a-z]+="[a-z]+"\})?/gu));
+  assert.ok(findMetricNames(rules).size >= 8);
+  const metrics = await waitFor('the sink to look at the stream', async () => {
     const text = await (await fetch(`${stack.stack.sink.url}/metrics`)).text();
     return text.includes('colonnade_audit_sink_lag{') ? text : undefined;
   });
-  for (const name of namesIn(rules)) {
+  for (const name of findMetricNames(rules)) {
     const [, metric = '', label = ''] = /^([a-z_]+)(?:\{(.*)\})?$/u.exec(name) ?? [];
     assert.ok(
-      told.split('\n').some((line) => line.startsWith(metric) && line.includes(label)),
+      metrics.split('\n').some((line) => line.startsWith(metric) && line.includes(label)),
       name,
     );
   }
 });
 
-type Recorded = {
+type AuditRecord = {
   verb: string;
   stage: string;
   user: { username: string };
@@ -139,7 +140,7 @@ type Recorded = {
 };
 
 /** Returns the YAML blocks of a page, in order. */
-async function yamlOf(page: string): Promise<string[]> {
+async function readYamlBlocks(page: string): Promise<string[]> {
   const text = await readFile(path.join(import.meta.dirname, '../..', page), 'utf8');
   return [...text.matchAll(/```yaml\n(.*?)```/gsu)].map(([, block]) => block ?? '');
 }

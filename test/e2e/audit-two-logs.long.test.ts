@@ -20,23 +20,23 @@ type Page = { ids: string[]; cursor: string | null };
 
 const LIMIT = { limitMs: 60_000 };
 const startedAt = new Date().toISOString();
-const owner = new AsyncDisposableStack();
+const resources = new AsyncDisposableStack();
 const sinks = new Map<Log, ServiceProcess>();
 /** Alice's records, newest first. */
-const stored: string[] = [];
+const storedIds: string[] = [];
 let world: ApiWorld;
 let publisher: Bus;
 
 before(async () => {
   // A busy machine must not look like a lost host.
-  world = owner.use(await startWorld({ bus: { auditCopy: true }, env: { REQUEST_BUDGET_MS: '30000' } }));
+  world = resources.use(await startWorld({ bus: { auditCopy: true }, env: { REQUEST_BUDGET_MS: '30000' } }));
   publisher = await world.bus.as('pillar-api');
   await Promise.all([startSink('first'), startSink('copy')]);
   await storeRecords();
 });
-after(() => owner.disposeAsync());
+after(() => resources.disposeAsync());
 
-const logPathOf = (log: Log) => path.join(world.dir, log, 'audit.log');
+const getLogPath = (log: Log) => path.join(world.dir, log, 'audit.log');
 
 async function startSink(log: Log, version = CHECKOUT): Promise<void> {
   await signal(log, 'SIGTERM');
@@ -46,13 +46,13 @@ async function startSink(log: Log, version = CHECKOUT): Promise<void> {
     portVariable: 'OPS_PORT',
     logFile: path.join(world.dir, `${log}.log`),
     env: {
-      AUDIT_LOG_PATH: logPathOf(log),
+      AUDIT_LOG_PATH: getLogPath(log),
       AUDIT_LOG_COPY: String(log === 'copy'),
       NATS_URL: world.bus.nats.url,
       NATS_NKEY_SEED: world.bus.nkeySeedOf('audit-sink'),
     },
   });
-  sinks.set(log, owner.use(sink));
+  sinks.set(log, resources.use(sink));
 }
 
 async function signal(log: Log, name: NodeJS.Signals): Promise<void> {
@@ -62,18 +62,18 @@ async function signal(log: Log, name: NodeJS.Signals): Promise<void> {
 /** Stores three messages of five records, so that pages of four end inside a message. */
 async function storeRecords(logs: Iterable<Log> = sinks.keys()): Promise<void> {
   for (let message = 0; message < 3; message += 1) {
-    const ids = Array.from({ length: 5 }, (_, i) => `record-${stored.length + i}`);
+    const ids = Array.from({ length: 5 }, (_, i) => `record-${storedIds.length + i}`);
     await publishList(
       publisher,
       ids.map((id) => eventOf(id)),
     );
-    stored.unshift(...ids.toReversed());
+    storedIds.unshift(...ids.toReversed());
   }
-  for (const log of logs) await untilWritten(log, stored[0] ?? '');
+  for (const log of logs) await waitUntilWritten(log, storedIds[0] ?? '');
 }
 
-function untilWritten(log: Log, id: string) {
-  return waitFor(`${id} in the ${log} log`, async () => (await readIds(logPathOf(log))).includes(id), LIMIT);
+function waitUntilWritten(log: Log, id: string) {
+  return waitFor(`${id} in the ${log} log`, async () => (await readIds(getLogPath(log))).includes(id), LIMIT);
 }
 
 async function readPage(before?: Page, api: ApiClient = world.admin): Promise<Page> {
@@ -84,18 +84,18 @@ async function readPage(before?: Page, api: ApiClient = world.admin): Promise<Pa
 }
 
 /** Reads the remaining pages, and expects every record exactly once. */
-async function assertFinishes(begun: Page, api?: ApiClient): Promise<void> {
-  let page = begun;
-  while (page.cursor !== null && page.ids.length <= stored.length) page = await readPage(page, api);
-  assert.deepEqual(page.ids, stored);
+async function assertFinishes(firstPage: Page, api?: ApiClient): Promise<void> {
+  let page = firstPage;
+  while (page.cursor !== null && page.ids.length <= storedIds.length) page = await readPage(page, api);
+  assert.deepEqual(page.ids, storedIds);
 }
 
 test('a search finishes without gaps or repeats when the first log stops responding, and then the copy does', async () => {
-  const begun = await readPage();
+  const firstPage = await readPage();
   await signal('first', 'SIGSTOP');
-  const continued = await readPage(begun).finally(() => signal('first', 'SIGCONT'));
+  const nextPage = await readPage(firstPage).finally(() => signal('first', 'SIGCONT'));
   await signal('copy', 'SIGSTOP');
-  await assertFinishes(continued).finally(() => signal('copy', 'SIGCONT'));
+  await assertFinishes(nextPage).finally(() => signal('copy', 'SIGCONT'));
 });
 
 test('a search uses the copy while the first log is behind, and without the copy says how far it reaches', async () => {
@@ -103,7 +103,7 @@ test('a search uses the copy while the first log is behind, and without the copy
   {
     // An audit-sink that waits for the lock answers searches but writes nothing, like one with a full disk.
     using _lock = await acquireFileLock(
-      namesOf(logPathOf('first')).lock,
+      namesOf(getLogPath('first')).lock,
       AbortSignal.timeout(60_000),
       () => {},
     );
@@ -113,15 +113,15 @@ test('a search uses the copy while the first log is behind, and without the copy
     await assertFinishes(await readPage());
 
     await signal('copy', 'SIGTERM');
-    const reach = String(plain(await world.admin.call('GET', '/audit?limit=1')).complete_until);
-    assert.ok(reach > startedAt && reach <= stoppedAt, reach);
+    const completeUntil = String(plain(await world.admin.call('GET', '/audit?limit=1')).complete_until);
+    assert.ok(completeUntil > startedAt && completeUntil <= stoppedAt, completeUntil);
     const env = { COLONNADE_URL: world.api.url, COLONNADE_TOKEN: world.adminToken };
-    for (const words of [
+    for (const args of [
       ['audit', 'list', '--limit', '1'],
       ['exposure', '--user', 'alice'],
     ]) {
-      const { stdout, stderr } = await runInProcess(words, { env, cwd: world.dir });
-      assert.ok((stdout + stderr).includes(`after ${reach}`), stdout + stderr);
+      const { stdout, stderr } = await runInProcess(args, { env, cwd: world.dir });
+      assert.ok((stdout + stderr).includes(`after ${completeUntil}`), stdout + stderr);
     }
   }
   await startSink('copy');
@@ -146,11 +146,12 @@ async function checkCursors(commit: string): Promise<void> {
   await assertFinishes(newCursor, oldApi);
 
   await signal('first', 'SIGTERM');
-  const ofCopy = await readPage();
+  const copyCursor = await readPage();
   await startSink('first', release);
-  for (const begun of [oldCursor, newCursor, ofCopy, await readPage()]) await assertFinishes(begun);
+  for (const firstPage of [oldCursor, newCursor, copyCursor, await readPage()])
+    await assertFinishes(firstPage);
   await startSink('first');
-  await assertFinishes(ofCopy, oldApi);
+  await assertFinishes(copyCursor, oldApi);
 }
 
 test('earlier records are found while the first host is gone, and after it is replaced', async () => {
@@ -164,16 +165,16 @@ test('earlier records are found while the first host is gone, and after it is re
     assert.match(exposure, /db_password/u);
   };
 
-  const begun = await readPage();
+  const firstPage = await readPage();
   await signal('first', 'SIGTERM');
-  await rm(path.dirname(logPathOf('first')), { recursive: true });
-  await assertFinishes(begun);
+  await rm(path.dirname(getLogPath('first')), { recursive: true });
+  await assertFinishes(firstPage);
   await assertExposed();
 
   await startSink('first');
-  await assertFinishes(begun);
+  await assertFinishes(firstPage);
   await storeRecords();
-  assert.ok(!(await readIds(logPathOf('first'))).includes('record-0'));
+  assert.ok(!(await readIds(getLogPath('first'))).includes('record-0'));
   await assertFinishes(await readPage());
   await assertExposed();
 });

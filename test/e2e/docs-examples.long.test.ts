@@ -16,7 +16,7 @@ import { areGenerationsIdle } from './generations-idle.ts';
  * The pages in a row share an installation, because starting one takes longer than most pages do. No page may change
  * the output of a later page in its row.
  */
-const ROWS = [
+const PAGE_GROUPS = [
   [
     'start/concepts',
     'pillars/command-line',
@@ -58,36 +58,37 @@ const ROWS = [
 const withoutMongod = await skipWithoutMongod();
 
 /** Starts a new installation with the sample estate, and a shell set up as in docs/pillars/command-line.md. */
-async function openSample(owned: AsyncDisposableStack): Promise<{ world: TestStack; reader: Reader }> {
-  const world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+async function openSample(resources: AsyncDisposableStack): Promise<{ world: TestStack; reader: Reader }> {
+  const world = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
   const { dir, redis } = world.stack;
   await loadSample(world.api, redis, `${dir}/secrets/masters`);
   await waitFor('the first generations', () => areGenerationsIdle(world.api), { limitMs: 60_000 });
-  const cli = owned.use(await bundledCli({ ...environmentOf(world), DATA: dir }));
+  const cli = resources.use(await bundledCli({ ...environmentOf(world), DATA: dir }));
   await openShell(cli);
   return { world, reader: { cwd: cli.dir, env: cli.env, ...(isSoakTest ? {} : { forward: runForwarding }) } };
 }
 
 describe('the examples in the manual', { timeout: 1_200_000 }, () => {
-  for (const pages of ROWS) {
+  for (const pages of PAGE_GROUPS) {
     test(`with ${pages[0]}`, async (t) => {
-      await using owned = new AsyncDisposableStack();
-      const { reader } = await openSample(owned);
+      await using resources = new AsyncDisposableStack();
+      const { reader } = await openSample(resources);
       // The blocks below this heading are hooks, which hooks-docs.long.test.ts runs.
-      const above = (page: string) => (page === 'automation/hooks.md' ? { above: '## Events' } : {});
-      for (const page of pages) await t.test(page, () => followPage(page, { ...reader, ...above(page) }));
+      const getPageOptions = (page: string) => (page === 'automation/hooks.md' ? { above: '## Events' } : {});
+      for (const page of pages)
+        await t.test(page, () => followPage(page, { ...reader, ...getPageOptions(page) }));
     });
   }
 
   test('with additional or stopped servers', async (t) => {
-    await using owned = new AsyncDisposableStack();
-    const { world, reader } = await openSample(owned);
+    await using resources = new AsyncDisposableStack();
+    const { world, reader } = await openSample(resources);
     await t.test('salt-box.md', { skip: withoutMongod }, async () => {
-      const from = `'${(await startSaltBox(owned)).replace('/?', '/saltbox?')}'`;
+      const sourceUrl = `'${(await startSaltBox(resources)).replace('/?', '/saltbox?')}'`;
       await privateFile(reader.cwd, 'saltbox.key', Buffer.alloc(32).toString('base64'));
       await followPage('salt/salt-box.md', {
         ...reader,
-        adapt: (command, run) => run(command.replace('mongodb://db-1:27017/saltbox', from)),
+        adapt: (command, run) => run(command.replace('mongodb://db-1:27017/saltbox', sourceUrl)),
       });
     });
     await world.stack.kms.kill('SIGTERM');

@@ -8,33 +8,33 @@ const SECRET = 'correct horse battery staple';
 const MINION = { master: 'm1', minion_id: 'web' };
 const root = { tgt_type: 'root' };
 const web = { tgt_type: 'collection', collection_id: 'web' };
-const own = { tgt_type: 'minion', ...MINION };
+const minionTarget = { tgt_type: 'minion', ...MINION };
 
 describe('what a minion would have received at a past clock', () => {
   let stack: TestStack;
   /** The explanation that the API returned at each clock value. */
-  const then = new Map<number, Explained>();
+  const explanationsByClock = new Map<number, Explained>();
 
   const send = async (method: string, url: string, body?: unknown, etag?: string) => {
     const headers: Record<string, string> = etag === undefined ? {} : { 'if-match': etag };
-    const sent = body === undefined ? undefined : fromPlain(body);
-    const { value } = await stack.api.call(method, url, sent, headers);
+    const requestBody = body === undefined ? undefined : fromPlain(body);
+    const { value } = await stack.api.call(method, url, requestBody, headers);
     return toPlain(value ?? null) as Record<string, unknown>;
   };
-  const explain = (more: Record<string, string> = {}) =>
-    send('GET', `/explain?${new URLSearchParams({ ...MINION, ...more })}`) as unknown as Promise<Explained>;
+  const explain = (query: Record<string, string> = {}) =>
+    send('GET', `/explain?${new URLSearchParams({ ...MINION, ...query })}`) as unknown as Promise<Explained>;
   const preview = (body: object) =>
     send('POST', '/explain/preview', { ...MINION, ...body }) as unknown as Promise<Explained>;
   const create = (target: object, name: string, value: unknown, is_secret = false) =>
     send('POST', '/pillars', { ...target, name, value, is_secret });
-  const onPillar = async (method: string, pid: unknown, action: string, body?: unknown) => {
+  const callPillarRoute = async (method: string, pid: unknown, action: string, body?: unknown) => {
     const { etag } = await send('GET', `/pillars/${pid}`);
     return await send(method, `/pillars/${pid}${action}`, body, String(etag));
   };
-  const note = async () => {
-    const found = await explain();
-    then.set(Number(found.clock), found);
-    return Number(found.clock);
+  const recordExplanation = async () => {
+    const explanation = await explain();
+    explanationsByClock.set(Number(explanation.clock), explanation);
+    return Number(explanation.clock);
   };
   /** Strips the details that differ only because the explanation is of a past state, such as purged values. */
   const comparableKeys = ({ keys }: Explained) =>
@@ -55,28 +55,30 @@ describe('what a minion would have received at a past clock', () => {
 
   test('each past clock matches the explanation at the time: created, changed, moved, deleted, restored and secret', async () => {
     const motd = await create(root, 'motd', { text: 'one', level: 1.5 });
-    await note();
+    await recordExplanation();
     const level = await create(web, 'level', 1);
-    await create(own, 'level', 2);
-    await note();
-    await onPillar('PUT', motd.pid, '', { value: 'two' });
-    await note();
+    await create(minionTarget, 'level', 2);
+    await recordExplanation();
+    await callPillarRoute('PUT', motd.pid, '', { value: 'two' });
+    await recordExplanation();
     await create(root, 'password', SECRET, true);
-    await onPillar('POST', level.pid, '/move', root);
-    await note();
-    await onPillar('POST', level.pid, '/rename', { name: 'depth' });
-    await note();
-    await onPillar('DELETE', motd.pid, '');
-    await note();
-    const back = { tick: Number(motd.clock) };
-    await stack.api.call('POST', `/pillars/${motd.pid}/restore`, fromPlain(back), { 'if-none-match': '*' });
-    await note();
-    assert.equal(then.size, 7);
-    for (const [clock, noted] of then) {
-      const found = await explain({ at: String(clock) });
-      assert.deepEqual(comparableKeys(found), comparableKeys(noted), `at ${clock}`);
-      assert.deepEqual([Number(found.at), found.scopes], [clock, noted.scopes]);
-      assert.ok(!JSON.stringify(found).includes('horse'));
+    await callPillarRoute('POST', level.pid, '/move', root);
+    await recordExplanation();
+    await callPillarRoute('POST', level.pid, '/rename', { name: 'depth' });
+    await recordExplanation();
+    await callPillarRoute('DELETE', motd.pid, '');
+    await recordExplanation();
+    const restoreBody = { tick: Number(motd.clock) };
+    await stack.api.call('POST', `/pillars/${motd.pid}/restore`, fromPlain(restoreBody), {
+      'if-none-match': '*',
+    });
+    await recordExplanation();
+    assert.equal(explanationsByClock.size, 7);
+    for (const [clock, expected] of explanationsByClock) {
+      const explanation = await explain({ at: String(clock) });
+      assert.deepEqual(comparableKeys(explanation), comparableKeys(expected), `at ${clock}`);
+      assert.deepEqual([Number(explanation.at), explanation.scopes], [clock, expected.scopes]);
+      assert.ok(!JSON.stringify(explanation).includes('horse'));
     }
     const { keys } = await explain({ at: String(motd.clock), values: 'omit' });
     assert.deepEqual(
@@ -87,11 +89,11 @@ describe('what a minion would have received at a past clock', () => {
   });
 
   test('a time resolves to the last clock at or before it, and a future time is refused', async () => {
-    const [first = 0, second = 0] = then.keys();
+    const [first = 0, second = 0] = explanationsByClock.keys();
     const { items } = await send('POST', '/pillars/list', { tgt_type: 'minion' });
     const [item] = items as { created_at: string }[];
-    const found = await explain({ at: item?.created_at ?? '' });
-    assert.ok(Number(found.at) >= second && Number(found.at) > first);
+    const explanation = await explain({ at: item?.created_at ?? '' });
+    assert.ok(Number(explanation.at) >= second && Number(explanation.at) > first);
     assert.deepEqual((await explain({ at: '2001-01-01T00:00:00.000Z' })).keys, []);
     const refused = { code: 'unprocessable', field: 'at' };
     await assert.rejects(explain({ at: '99999' }), refused);
@@ -100,17 +102,17 @@ describe('what a minion would have received at a past clock', () => {
   });
 
   test('uses the memberships of that time or hypothetical ones, with changes applied on top', async () => {
-    const clock = await note();
-    const before = then.get(clock);
+    const clock = await recordExplanation();
+    const before = explanationsByClock.get(clock);
     assert.ok(before);
     await writeEstate(stack.api).minion('m1', 'web', ['eu']);
     const { scopes, at, clock: now } = await explain({ at: String(clock) });
     assert.ok(scopes.join().includes('collection:web') && Number(at) === clock && Number(now) > clock);
-    const supposed = await preview({ at: clock, collections: ['web'] });
-    assert.deepEqual(comparableKeys(supposed), comparableKeys(before));
+    const previewed = await preview({ at: clock, collections: ['web'] });
+    assert.deepEqual(comparableKeys(previewed), comparableKeys(before));
     const { items } = await send('POST', '/pillars/list', { ...root, name: 'depth' });
     const [depth] = items as { pid: string }[];
-    await onPillar('DELETE', depth?.pid, '');
+    await callPillarRoute('DELETE', depth?.pid, '');
     const changes = [
       { op: 'delete', ...root, name: 'depth' },
       { op: 'set', ...web, name: 'motd', value: 'mine' },
@@ -134,14 +136,14 @@ describe('what a minion would have received at a past clock', () => {
 
   test('a purged value is marked as purged, and a clock past retention is refused with the oldest available one', async () => {
     const sealed = await create(root, 'token', SECRET);
-    const plain = await note();
-    await onPillar('POST', sealed.pid, '/seal');
-    const found = (await explain({ at: String(plain) })).keys.find(({ name }) => name === 'token');
-    assert.deepEqual([found?.value, found?.purged, found?.is_secret], [null, true, false]);
+    const plainClock = await recordExplanation();
+    await callPillarRoute('POST', sealed.pid, '/seal');
+    const tokenKey = (await explain({ at: String(plainClock) })).keys.find(({ name }) => name === 'token');
+    assert.deepEqual([tokenKey?.value, tokenKey?.purged, tokenKey?.is_secret], [null, true, false]);
 
     const often = await create(root, 'often', 1);
-    for (const value of [2, 3, 4]) await onPillar('PUT', often.pid, '', { value });
-    const newest = await note();
+    for (const value of [2, 3, 4]) await callPillarRoute('PUT', often.pid, '', { value });
+    const newest = await recordExplanation();
     await send('POST', '/history/retention');
     let oldest = 0;
     await assert.rejects(explain({ at: String(Number(often.clock)) }), (error: Error & { code: string }) => {
@@ -149,8 +151,8 @@ describe('what a minion would have received at a past clock', () => {
       return error.code === 'conflict';
     });
     assert.equal(oldest, newest - 1);
-    const kept = (await explain({ at: String(oldest) })).keys.find(({ name }) => name === 'often');
-    assert.equal(kept?.value, 3);
+    const retainedKey = (await explain({ at: String(oldest) })).keys.find(({ name }) => name === 'often');
+    assert.equal(retainedKey?.value, 3);
     await assert.rejects(explain({ at: String(oldest - 1) }), { code: 'conflict' });
   });
 });

@@ -22,7 +22,7 @@ type Tls = { key: string; cert: string; ca: string };
 
 const run = promisify(execFile);
 const generate = (recipe: object) => ({ '!generate': recipe });
-const ANY = { 'if-match': '*' };
+const IF_EXISTS = { 'if-match': '*' };
 
 let world: TestStack;
 let bridges: Record<string, BridgeClient>;
@@ -43,15 +43,15 @@ before(async () => {
 after(() => world?.[Symbol.asyncDispose]());
 
 async function trySend(method: string, url: string, body?: object) {
-  const headers = method === 'GET' ? {} : ANY;
+  const headers = method === 'GET' ? {} : IF_EXISTS;
   const { status, value } = await world.api.send(method, url, body && fromPlain(body), headers);
   return { status, body: toPlain(value ?? null) as Record<string, unknown> };
 }
 
 async function send(method: string, url: string, body?: object) {
-  const answer = await trySend(method, url, body);
-  assert.ok(answer.status < 300, JSON.stringify(answer.body));
-  return answer.body;
+  const response = await trySend(method, url, body);
+  assert.ok(response.status < 300, JSON.stringify(response.body));
+  return response.body;
 }
 
 /**
@@ -70,29 +70,29 @@ async function share(name: string, outline: object, members: readonly string[]):
   return `/pillars/${pid}`;
 }
 
-const ask = (minionId: string, master = 'east') =>
+const requestPillar = (minionId: string, master = 'east') =>
   (bridges[master] as BridgeClient).ask({ minionId, pillarenv: 'auto' });
 
-async function received<T>(minionId: string, name: string, master?: string): Promise<T> {
-  const reply = await ask(minionId, master);
+async function fetchValue<T>(minionId: string, name: string, master?: string): Promise<T> {
+  const reply = await requestPillar(minionId, master);
   assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
   return (toPlain(reply.pillar) as Record<string, T>)[name] as T;
 }
 
-async function ownPillars(id: string, master = 'east') {
+async function listMinionPillars(id: string, master = 'east') {
   const { items } = await send('POST', '/pillars/list', { tgt_type: 'minion', master, minion_id: id });
   return (items as { pid: string; name: string; tgt_type: string }[]).filter(
-    (one) => one.tgt_type === 'minion',
+    (pillar) => pillar.tgt_type === 'minion',
   );
 }
 
 test('Redis accepts its clients throughout a rotation, and not after the previous password is dropped', async () => {
   const password = generate({ type: 'password', previous: true, length: 40 });
   const pillar = await share('cache', { password, token: { '!secret': 'kept' } }, ['cache-1']);
-  const read = () => received<{ password: Pair; token: string }>('cache-1', 'cache');
+  const read = () => fetchValue<{ password: Pair; token: string }>('cache-1', 'cache');
   await using server = await redisForTests();
   const { host, port } = server;
-  const command = async (username: string, password: string, ...words: [string, ...string[]]) => {
+  const command = async (username: string, password: string, ...args: [string, ...string[]]) => {
     const redis = new Redis({
       host,
       port,
@@ -102,7 +102,7 @@ test('Redis accepts its clients throughout a rotation, and not after the previou
       retryStrategy: () => null,
     });
     redis.on('error', () => {});
-    return await redis.call(...words).finally(() => redis.disconnect());
+    return await redis.call(...args).finally(() => redis.disconnect());
   };
   const apply = async (): Promise<Pair> => {
     const { password: pair, token } = await read();
@@ -134,7 +134,7 @@ test('Redis accepts its clients throughout a rotation, and not after the previou
 
 test('OpenSSH reads a generated key', async () => {
   await share('backup', generate({ type: 'ssh-key' }), ['backup-1']);
-  const pair = await received<{ private: string; public: string }>('backup-1', 'backup');
+  const pair = await fetchValue<{ private: string; public: string }>('backup-1', 'backup');
   const file = path.join(world.stack.dir, 'id_ed25519');
   await writeFile(file, pair.private, { mode: 0o600 });
   assert.equal((await run('ssh-keygen', ['-y', '-f', file])).stdout.trim(), pair.public);
@@ -145,7 +145,7 @@ const withoutSshd = process.getuid?.() !== 0 || !existsSync(SSHD) ? 'needs root 
 
 test('a generated key logs in over SSH, until it is rotated', { skip: withoutSshd }, async () => {
   const pillar = await share('login', generate({ type: 'ssh-key' }), ['login-1']);
-  const read = () => received<{ private: string; public: string }>('login-1', 'login');
+  const read = () => fetchValue<{ private: string; public: string }>('login-1', 'login');
   const file = (name: string) => path.join(world.stack.dir, `ssh-${name}`);
   await mkdir('/run/sshd', { recursive: true });
   await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', file('host')]);
@@ -167,16 +167,16 @@ test('a generated key logs in over SSH, until it is rotated', { skip: withoutSsh
       'StrictHostKeyChecking=no',
       'UserKnownHostsFile=/dev/null',
     ];
-    const words = [
+    const args = [
       '-F',
       '/dev/null',
       '-i',
       file('key'),
-      ...options.flatMap((one) => ['-o', one]),
+      ...options.flatMap((option) => ['-o', option]),
       'root@localhost',
       'echo in',
     ];
-    return (await run('ssh', words)).stdout;
+    return (await run('ssh', args)).stdout;
   };
   assert.match(await logIn(), /^in$/mu);
   await send('POST', `${pillar}/rotate`, {});
@@ -185,8 +185,8 @@ test('a generated key logs in over SSH, until it is rotated', { skip: withoutSsh
 
 test('a schedule rotates a shared value', async () => {
   const pillar = await share('often', generate({ type: 'password', every: '1s' }), ['often-1']);
-  const first = await received('often-1', 'often');
-  await waitFor('the next password', async () => (await received('often-1', 'often')) !== first, {
+  const first = await fetchValue('often-1', 'often');
+  await waitFor('the next password', async () => (await fetchValue('often-1', 'often')) !== first, {
     everyMs: 200,
   });
   // The next rotation may happen between the read and the write.
@@ -198,51 +198,51 @@ test('each minion has its own value, which is rotated, moved and deleted with it
     'a-1',
     'a-2',
   ]);
-  await waitFor('the worker', async () => (await ownPillars('a-2')).length === 1);
-  const read = (id: string, master?: string) => received<Pair>(id, 'agent', master);
-  const [one, two] = [await read('a-1'), await read('a-2')];
-  assert.notEqual(one.current, two.current);
+  await waitFor('the worker', async () => (await listMinionPillars('a-2')).length === 1);
+  const read = (id: string, master?: string) => fetchValue<Pair>(id, 'agent', master);
+  const [firstPair, secondPair] = [await read('a-1'), await read('a-2')];
+  assert.notEqual(firstPair.current, secondPair.current);
 
   await send('POST', `${pillar}/rotate`, { minion: 'east/a-1' });
-  assert.equal((await read('a-1')).previous, one.current);
-  assert.notEqual((await read('a-1')).current, one.current);
-  assert.deepEqual(await read('a-2'), two);
+  assert.equal((await read('a-1')).previous, firstPair.current);
+  assert.notEqual((await read('a-1')).current, firstPair.current);
+  assert.deepEqual(await read('a-2'), secondPair);
 
   await send('POST', `${pillar}/rotate`, { drop_previous: true });
-  await waitFor('the rotation', async () => (await read('a-2')).current !== two.current);
+  await waitFor('the rotation', async () => (await read('a-2')).current !== secondPair.current);
   const rotated = await read('a-1');
   assert.equal(rotated.previous, rotated.current);
 
-  const [own] = await ownPillars('a-1');
-  assert.equal((await trySend('DELETE', `/pillars/${own?.pid}`)).status, 409);
+  const [minionPillar] = await listMinionPillars('a-1');
+  assert.equal((await trySend('DELETE', `/pillars/${minionPillar?.pid}`)).status, 409);
   await send('POST', '/masters/east/minions/a-1/move', { master: 'west' });
   assert.deepEqual(await read('a-1', 'west'), rotated);
   await send('DELETE', '/masters/west/minions/a-1');
-  assert.equal((await trySend('GET', `/pillars/${own?.pid}`)).status, 404);
+  assert.equal((await trySend('GET', `/pillars/${minionPillar?.pid}`)).status, 404);
 });
 
 test('a move keeps a value that only the new master has, and an overridden value is not rotated', async () => {
   const pillar = await share('late', generate({ type: 'password', per: 'minion' }), ['l-2', 'l-3']);
-  const before = [await received('l-2', 'late'), await received('l-3', 'late')];
+  const before = [await fetchValue('l-2', 'late'), await fetchValue('l-3', 'late')];
   const override = await write.pillar(
     { tgt_type: 'minion', master: 'east', minion_id: 'l-2' },
     'late',
     'mine',
   );
-  const generatedOf = async (id: string, master?: string) =>
-    (await ownPillars(id, master)).find(({ name }) => name.startsWith('generated/'));
-  const held = await generatedOf('l-2');
+  const findGeneratedPillar = async (id: string, master?: string) =>
+    (await listMinionPillars(id, master)).find(({ name }) => name.startsWith('generated/'));
+  const generatedPillar = await findGeneratedPillar('l-2');
   await send('POST', `${pillar}/rotate`, {});
-  await waitFor('the rotation', async () => (await received('l-3', 'late')) !== before[1]);
-  assert.deepEqual(await generatedOf('l-2'), held);
+  await waitFor('the rotation', async () => (await fetchValue('l-3', 'late')) !== before[1]);
+  assert.deepEqual(await findGeneratedPillar('l-2'), generatedPillar);
   await write.remove(override.pid);
 
   await write.minion('east', 'l-1', []);
   await write.minion('west', 'l-1', ['late']);
-  await received('l-1', 'late', 'west');
+  await fetchValue('l-1', 'late', 'west');
   await write.minion('west', 'l-1', []);
   await send('POST', '/masters/east/minions/l-1/move', { master: 'west' });
-  assert.ok(await generatedOf('l-1', 'west'));
+  assert.ok(await findGeneratedPillar('l-1', 'west'));
 });
 
 test('the worker generates values for imported minions, but not for an overridden recipe', async () => {
@@ -253,9 +253,9 @@ test('the worker generates values for imported minions, but not for an overridde
   ];
   const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
   await world.api.stream('POST', '/import', { body, headers: { 'content-type': 'application/x-ndjson' } });
-  await waitFor('the worker', async () => (await ownPillars('p-2')).length === 1);
+  await waitFor('the worker', async () => (await listMinionPillars('p-2')).length === 1);
   assert.deepEqual(
-    (await ownPillars('p-1')).map(({ name }) => name),
+    (await listMinionPillars('p-1')).map(({ name }) => name),
     ['probe'],
   );
 });
@@ -264,21 +264,23 @@ test("a new minion's first requests race with the worker, and all get the same c
   const outline = generate({ type: 'certificate', per: 'minion', ca: 'internal' });
   const { pid } = await send('POST', '/pillars?force=true', { tgt_type: 'root', name: 'host', outline });
   try {
-    const answers = await Promise.all(Array.from({ length: 6 }, () => received<Tls>('new.example', 'host')));
-    assert.equal(new Set(answers.map(({ key }) => key)).size, 1);
-    assert.equal(new X509Certificate(answers[0]?.cert ?? '').subjectAltName, 'DNS:new.example');
-    assert.equal((await ownPillars('new.example')).length, 1);
+    const certificates = await Promise.all(
+      Array.from({ length: 6 }, () => fetchValue<Tls>('new.example', 'host')),
+    );
+    assert.equal(new Set(certificates.map(({ key }) => key)).size, 1);
+    assert.equal(new X509Certificate(certificates[0]?.cert ?? '').subjectAltName, 'DNS:new.example');
+    assert.equal((await listMinionPillars('new.example')).length, 1);
 
     await send('POST', '/masters/east/minions/new.example/move', { id: 'newer.example' });
-    const { cert } = await received<Tls>('newer.example', 'host');
+    const { cert } = await fetchValue<Tls>('newer.example', 'host');
     assert.equal(new X509Certificate(cert).subjectAltName, 'DNS:newer.example');
 
     // The minion contacts its new master before it is moved, so that master generates separate values for it.
     await send('PUT', `/pillars/${pid}/outline`, { outline: generate({ type: 'password', per: 'minion' }) });
-    const password = await received('new.example', 'host');
-    assert.notEqual(await received('new.example', 'host', 'west'), password);
+    const password = await fetchValue('new.example', 'host');
+    assert.notEqual(await fetchValue('new.example', 'host', 'west'), password);
     await send('POST', '/masters/east/minions/new.example/move', { master: 'west' });
-    assert.equal(await received('new.example', 'host', 'west'), password);
+    assert.equal(await fetchValue('new.example', 'host', 'west'), password);
   } finally {
     await send('DELETE', `/pillars/${pid}`);
   }
@@ -295,8 +297,8 @@ test('crypto-kms refuses the name of another minion, and the merge and health sa
     /^east\/db-1\.example would get no pillar: db: .* nope\.org .*--force/u,
   );
   await write.minion('east', 'db-2.example', ['db']);
-  assert.ok((await ask('db-1.example')).ok);
-  const reply = await ask('db-2.example');
+  assert.ok((await requestPillar('db-1.example')).ok);
+  const reply = await requestPillar('db-2.example');
   assert.match(
     reply.ok ? '' : reply.error.message,
     /^db: the CA internal does not allow the name db-1\.example/u,
@@ -310,7 +312,7 @@ test('crypto-kms refuses the name of another minion, and the merge and health sa
   const names = [['$', '{colonnade:host}.svc.example'].join(''), 'db.svc.example'];
   await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, names }) });
   await waitFor('the new names', async () => {
-    const { cert } = await received<Tls>('db-1.example', 'db');
+    const { cert } = await fetchValue<Tls>('db-1.example', 'db');
     return new X509Certificate(cert).subjectAltName === 'DNS:db-1.svc.example, DNS:db.svc.example';
   });
   await waitFor('the end of the problem', async () => !(await isReported()), { everyMs: 200 });
@@ -320,7 +322,7 @@ test('a shared certificate is reissued by the write that changes its names', asy
   const recipe = (name: string) => generate({ type: 'certificate', ca: 'internal', names: [name] });
   const pillar = await share('shop', recipe('a.svc.example'), ['shop-1']);
   await send('PUT', `${pillar}/outline`, { outline: recipe('b.svc.example') });
-  const { cert } = await received<Tls>('shop-1', 'shop');
+  const { cert } = await fetchValue<Tls>('shop-1', 'shop');
   assert.equal(new X509Certificate(cert).subjectAltName, 'DNS:b.svc.example');
   assert.equal((await trySend('PUT', `${pillar}/outline`, { outline: recipe('shop.example') })).status, 422);
 });
@@ -341,15 +343,17 @@ test('two minions keep mutual TLS through a renewal and all three steps of a CA 
   const recipe = { type: 'certificate', per: 'minion', ca: 'mesh' };
   const pillar = await share('mesh', generate(recipe), ['left.example', 'right.example']);
   const read = async () => ({
-    left: await received<Tls>('left.example', 'mesh'),
-    right: await received<Tls>('right.example', 'mesh'),
+    left: await fetchValue<Tls>('left.example', 'mesh'),
+    right: await fetchValue<Tls>('right.example', 'mesh'),
   });
   const first = await read();
   let applied = first;
-  const waitForNext = (what: string, last: typeof first, part: keyof Tls) =>
-    waitFor(what, async () => {
-      const now = await read();
-      return now.left[part] !== last.left[part] && now.right[part] !== last.right[part] ? now : undefined;
+  const waitForNext = (description: string, previous: typeof first, part: keyof Tls) =>
+    waitFor(description, async () => {
+      const current = await read();
+      return current.left[part] !== previous.left[part] && current.right[part] !== previous.right[part]
+        ? current
+        : undefined;
     });
   /** Either minion may apply its states first. */
   const apply = async (next: typeof first) => {
@@ -364,8 +368,9 @@ test('two minions keep mutual TLS through a renewal and all three steps of a CA 
   const short = await waitForNext('short certificates', first, 'key');
   await waitForNext('their renewal', short, 'key');
   await send('PUT', `${pillar}/outline`, { outline: generate({ ...recipe, valid: '1d' }) });
-  const lasts = ({ cert }: Tls) => new X509Certificate(cert).validToDate.getTime() > Date.now() + 3_600_000;
-  await waitFor('lasting certificates', async () => Object.values(await read()).every(lasts));
+  const isLongLived = ({ cert }: Tls) =>
+    new X509Certificate(cert).validToDate.getTime() > Date.now() + 3_600_000;
+  await waitFor('lasting certificates', async () => Object.values(await read()).every(isLongLived));
   await apply(await read());
 
   for (const state of ['trusting-new', 'signing-with-new', 'steady']) {
@@ -386,7 +391,7 @@ test('the next step of a CA change is refused until every certificate has caught
   await send('POST', '/authorities', { name: 'slow', hosts: ['east/*'] });
   const recipe = { type: 'certificate', per: 'minion', ca: 'slow' };
   const pillar = await share('slow', generate(recipe), ['slow-1']);
-  await received('slow-1', 'slow');
+  await fetchValue('slow-1', 'slow');
   const outline = generate({ ...recipe, names: ['refused.example'] });
   await send('PUT', `${pillar}/outline?force=true`, { outline });
   await send('POST', '/authorities/slow/rotate');
@@ -395,24 +400,26 @@ test('the next step of a CA change is refused until every certificate has caught
   assert.match(String(body.detail), /has not reached slow in collection slow for east\/slow-1/u);
 });
 
-type Exposed = { name: string; field: string; why: string[]; command: string };
-const exposure = async (query: string) => (await send('GET', `/exposure?${query}`)).items as Exposed[];
+type ExposedSecret = { name: string; field: string; why: string[]; command: string };
+const fetchExposure = async (query: string) =>
+  (await send('GET', `/exposure?${query}`)).items as ExposedSecret[];
 
 test('a revealed field is exposed until a rotation drops it, and again after a restore', async () => {
   const admin = generate({ type: 'password', previous: true });
   const pillar = await share('leak', { admin, other: { '!secret': 'unseen' } }, []);
   const { token } = await send('POST', '/tokens', { sub: 'eve', roles: ['secret-reader'] });
   await createApiClient(world.stack.api.url, String(token)).call('POST', `${pillar}/reveal?field=admin`);
-  const listed = async () => (await exposure('user=eve')).map(({ why, command }) => `${why}: ${command}`);
-  await waitFor('the reveal in the audit log', async () => (await listed()).length > 0);
+  const listExposed = async () =>
+    (await fetchExposure('user=eve')).map(({ why, command }) => `${why}: ${command}`);
+  await waitFor('the reveal in the audit log', async () => (await listExposed()).length > 0);
   const row = 'revealed: colonnade pillar rotate leak --collection leak --field admin --drop-previous';
-  assert.deepEqual(await listed(), [row]);
+  assert.deepEqual(await listExposed(), [row]);
   const { clock } = await send('POST', `${pillar}/rotate`, { field: 'admin' });
-  assert.deepEqual(await listed(), [row], 'it is still the previous value');
+  assert.deepEqual(await listExposed(), [row], 'it is still the previous value');
   await send('POST', `${pillar}/rotate`, { field: 'admin', drop_previous: true });
-  assert.deepEqual(await listed(), []);
+  assert.deepEqual(await listExposed(), []);
   await send('POST', `${pillar}/restore`, { tick: Number(clock) });
-  assert.deepEqual(await listed(), [row]);
+  assert.deepEqual(await listExposed(), [row]);
 });
 
 test("exposure, explain and history know a minion's former collections, even after it is deleted", async () => {
@@ -423,30 +430,32 @@ test("exposure, explain and history know a minion's former collections, even aft
   await write.collection('below', 'above');
   await share('own', { key: generate({ type: 'password', per: 'minion' }) }, []);
   await write.minion('east', 'taken', ['below', 'own']);
-  await received('taken', 'own');
-  const asked = 'master=east&minion_id=taken';
-  const { clock, scopes } = await send('GET', `/explain?${asked}`);
-  const own = 'colonnade pillar rotate own --collection own --minion east/taken --field key --drop-previous';
-  assert.ok((await exposure(asked)).some(({ command }) => command === own));
+  await fetchValue('taken', 'own');
+  const minionQuery = 'master=east&minion_id=taken';
+  const { clock, scopes } = await send('GET', `/explain?${minionQuery}`);
+  const rotateCommand =
+    'colonnade pillar rotate own --collection own --minion east/taken --field key --drop-previous';
+  assert.ok((await fetchExposure(minionQuery)).some(({ command }) => command === rotateCommand));
 
   const minion = '/masters/east/minions/taken';
-  const because = (reason: string) =>
-    world.api.send('PUT', minion, { collections: [] }, { ...ANY, 'colonnade-reason': reason });
-  for (const wrong of ['100%', 'a%0Ab', 'x'.repeat(1001)]) assert.equal((await because(wrong)).status, 400);
-  assert.equal((await because('Au%C3%9Fer Dienst')).status, 200);
+  const updateWithReason = (reason: string) =>
+    world.api.send('PUT', minion, { collections: [] }, { ...IF_EXISTS, 'colonnade-reason': reason });
+  for (const invalidReason of ['100%', 'a%0Ab', 'x'.repeat(1001)])
+    assert.equal((await updateWithReason(invalidReason)).status, 400);
+  assert.equal((await updateWithReason('Au%C3%9Fer Dienst')).status, 200);
   await send('PATCH', '/collections/below', { parent_id: 'later' });
   await send('DELETE', minion);
 
-  const listed = async (query: string) =>
-    (await exposure(query))
+  const listExposed = async (query: string) =>
+    (await fetchExposure(query))
       .map(({ name, why }) => `${name} ${why}`)
       .filter((row) => /^(above|later|u)/u.test(row));
-  assert.deepEqual(await listed(asked), ['above former-scope', 'used referred']);
-  assert.ok((await listed(`${asked}&collections=later`)).includes('later former-scope'));
-  const then = await send('GET', `/explain?${asked}&at=${clock}`);
-  assert.deepEqual([then.scopes, then.gaps], [scopes, []]);
+  assert.deepEqual(await listExposed(minionQuery), ['above former-scope', 'used referred']);
+  assert.ok((await listExposed(`${minionQuery}&collections=later`)).includes('later former-scope'));
+  const pastExplanation = await send('GET', `/explain?${minionQuery}&at=${clock}`);
+  assert.deepEqual([pastExplanation.scopes, pastExplanation.gaps], [scopes, []]);
   assert.match(
-    String((await send('GET', `/explain?${asked}&at=1`)).gaps),
+    String((await send('GET', `/explain?${minionQuery}&at=1`)).gaps),
     /minion east\/taken has no history/u,
   );
   const history = (await send('GET', `${minion}/history`)).items as Record<string, unknown>[];

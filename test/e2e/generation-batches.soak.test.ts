@@ -12,69 +12,73 @@ const MINIONS = Array.from({ length: 200 }, (_, i) => `m-${i}`);
 /**
  * hook-runner is killed once the minion at this index has its new policies: within a batch, between two, or at the end.
  */
-const PLACES = [0, 40, 100, 199];
-const LONG = { limitMs: 120_000, everyMs: 200 };
+const KILL_INDEXES = [0, 40, 100, 199];
+const LONG_WAIT = { limitMs: 120_000, everyMs: 200 };
 
 describe('policies that take effect in batches', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let world: TestStack;
   let estate: ReturnType<typeof writeEstate>;
   let pid: string;
 
   before(async () => {
-    world = owned.use(await stackForTests({ mergers: 2, env: { GENERATION_DEBOUNCE_MS: '20' } }));
+    world = resources.use(await stackForTests({ mergers: 2, env: { GENERATION_DEBOUNCE_MS: '20' } }));
     estate = writeEstate(world.api);
     await world.addMaster(MASTER);
     for (const minion of MINIONS) await estate.minion(MASTER, minion, []);
     ({ pid } = await estate.pillar({ tgt_type: 'root' }, 'motd', 'value 0'));
-    await inForce('value 0');
+    await waitUntilApplied('value 0');
     // Policies take effect before their generation is stored.
     const isIdle = async () => {
       const { value } = await world.api.call('GET', '/generations/current');
       const { running, is_due } = value as { running: unknown; is_due: boolean };
       return running === null && !is_due;
     };
-    await waitFor('the generations to end', isIdle, LONG);
+    await waitFor('the generations to end', isIdle, LONG_WAIT);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  const motdOf = async (minion: string, folder = 'rules'): Promise<string | undefined> => {
+  const readMotd = async (minion: string, folder = 'rules'): Promise<string | undefined> => {
     const file = path.join(world.stack.dir, 'hooks', 'share', MASTER, minion, folder, 'pillar.json');
     const text = await readFile(file, 'utf8').catch(() => undefined);
     return text === undefined ? undefined : (JSON.parse(text) as { motd?: string }).motd;
   };
-  const all = (folder?: string) => Promise.all(MINIONS.map((minion) => motdOf(minion, folder)));
-  const inForce = (value: string) =>
-    waitFor(`${value} everywhere`, async () => (await all()).every((motd) => motd === value), LONG);
-  const newest = async () => {
+  const readAllMotds = (folder?: string) => Promise.all(MINIONS.map((minion) => readMotd(minion, folder)));
+  const waitUntilApplied = (value: string) =>
+    waitFor(
+      `${value} everywhere`,
+      async () => (await readAllMotds()).every((motd) => motd === value),
+      LONG_WAIT,
+    );
+  const fetchNewestGeneration = async () => {
     const { value } = await world.api.call('GET', '/generations?limit=1');
     type Generation = { id: string; updated_count: number };
     return (toPlain(value ?? fromPlain({})) as { items: Generation[] }).items[0];
   };
 
-  for (const [round, place] of PLACES.entries()) {
-    test(`killed once ${MINIONS[place]} has its new policies: every minion is written once, and one generation reports them all`, async () => {
+  for (const [round, killIndex] of KILL_INDEXES.entries()) {
+    test(`killed once ${MINIONS[killIndex]} has its new policies: every minion is written once, and one generation reports them all`, async () => {
       const [before, value] = [`value ${round}`, `value ${round + 1}`];
-      const last = (await newest())?.id ?? '';
+      const last = (await fetchNewestGeneration())?.id ?? '';
       await estate.update(pid, value);
-      const isThere = async () => (await motdOf(MINIONS[place] ?? '')) === value;
-      await waitFor('the place', isThere, { limitMs: 60_000, everyMs: 1 });
+      const hasNewPolicy = async () => (await readMotd(MINIONS[killIndex] ?? '')) === value;
+      await waitFor('the place', hasNewPolicy, { limitMs: 60_000, everyMs: 1 });
       await world.stack.hooks.kill('SIGKILL');
-      for (const motd of await all())
+      for (const motd of await readAllMotds())
         assert.ok(motd === undefined || motd === before || motd === value, motd);
       await world.stack.hooks.restart();
-      await inForce(value);
+      await waitUntilApplied(value);
       const generation = await waitFor(
         'the generation after it',
         async () => {
-          const found = await newest();
-          return found !== undefined && found.id > last ? found : undefined;
+          const newest = await fetchNewestGeneration();
+          return newest !== undefined && newest.id > last ? newest : undefined;
         },
-        LONG,
+        LONG_WAIT,
       );
       assert.equal(generation.updated_count, MINIONS.length);
       // If a minion had been written twice, its archive would hold the current policies.
-      assert.deepEqual(new Set(await all('rules.archive')), new Set([before]));
+      assert.deepEqual(new Set(await readAllMotds('rules.archive')), new Set([before]));
     });
   }
 });

@@ -6,21 +6,21 @@ import { STEPS } from '../../services/hook-runner/src/generation/step-times.ts';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const HOOKED = [
+const HOOKED_EVENTS = [
   'policy-generation-pre-start',
   'policy-generation-started',
   'policy-generation-node-ready',
   'policy-generation-node-finished',
   'policy-generation-finished',
 ];
-const ALL = Object.values(STEPS);
+const ALL_STEPS = Object.values(STEPS);
 
 describe('the steps of a generation', () => {
   let world: TestStack;
   before(async () => {
     world = await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } });
     await world.addMaster('east');
-    for (const event of HOOKED) {
+    for (const event of HOOKED_EVENTS) {
       const file = path.join(world.stack.hooksDir, event, '10-slow');
       await mkdir(path.dirname(file), { recursive: true });
       await writeFile(file, '#!/bin/sh\nsleep 0.05\n');
@@ -32,18 +32,18 @@ describe('the steps of a generation', () => {
   /** Returns the count and sum for each step. */
   const scrape = async () => {
     const text = await (await fetch(`${world.stack.hooks.url}/metrics`)).text();
-    const found = new Map<string, { count: number; seconds: number }>();
-    for (const step of ALL) {
-      const of = (what: string) => {
+    const timings = new Map<string, { count: number; seconds: number }>();
+    for (const step of ALL_STEPS) {
+      const readSeries = (suffix: string) => {
         const line = new RegExp(
-          `^colonnade_generation_step_seconds_${what}\\{[^}]*step="${step}"[^}]*\\} (\\S+)$`,
+          `^colonnade_generation_step_seconds_${suffix}\\{[^}]*step="${step}"[^}]*\\} (\\S+)$`,
           'mu',
         ).exec(text);
         return Number(line?.[1] ?? 0);
       };
-      found.set(step, { count: of('count'), seconds: of('sum') });
+      timings.set(step, { count: readSeries('count'), seconds: readSeries('sum') });
     }
-    return found;
+    return timings;
   };
 
   test('each step has a log line and a metric that advances with every generation', async () => {
@@ -58,13 +58,15 @@ describe('the steps of a generation', () => {
     await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello');
     const second = await waitFor('the one of the pillar', async () => {
       const steps = await scrape();
-      const isMoved = ALL.every((step) => (steps.get(step)?.count ?? 0) > (first.get(step)?.count ?? 0));
+      const hasAdvanced = ALL_STEPS.every(
+        (step) => (steps.get(step)?.count ?? 0) > (first.get(step)?.count ?? 0),
+      );
       // A late event can start a generation that advances the counts without writing any minion.
       const hasWritten =
         (steps.get(STEPS.readyHooks)?.seconds ?? 0) > (first.get(STEPS.readyHooks)?.seconds ?? 0);
-      return isMoved && hasWritten ? steps : undefined;
+      return hasAdvanced && hasWritten ? steps : undefined;
     });
-    for (const step of ALL) {
+    for (const step of ALL_STEPS) {
       const { seconds = 0 } = second.get(step) ?? {};
       assert.ok(seconds > (first.get(step)?.seconds ?? 0), `${step} took no time`);
     }
@@ -74,20 +76,20 @@ describe('the steps of a generation', () => {
     // The log is written shortly after the metrics are updated.
     const lines = await waitFor('the log of these generations', async () => {
       const log = await readFile(path.join(world.stack.dir, 'logs', 'hook-runner.log'), 'utf8');
-      const found = log.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
-      const ended = found.filter(({ msg }) => msg === 'Timing summary, total').length;
-      return ended >= (second.get(STEPS.readyHooks)?.count ?? 0) ? found : undefined;
+      const entries = log.split('\n').flatMap((line) => (line.startsWith('{') ? [JSON.parse(line)] : []));
+      const finishedCount = entries.filter(({ msg }) => msg === 'Timing summary, total').length;
+      return finishedCount >= (second.get(STEPS.readyHooks)?.count ?? 0) ? entries : undefined;
     });
-    const told = lines.filter(
+    const summaries = lines.filter(
       ({ namespace, msg }) => namespace === 'policy.generation.timing' && msg === 'Timing summary',
     );
     const { generation } = lines.findLast(({ msg }) => msg === 'Timing summary, total');
-    const own = lines.filter((line) => line.generation === generation);
-    assert.partialDeepStrictEqual(own[0], { nodes: 1, rules: 2, directives: 0, techniques: 0 });
+    const generationLines = lines.filter((line) => line.generation === generation);
+    assert.partialDeepStrictEqual(generationLines[0], { nodes: 1, rules: 2, directives: 0, techniques: 0 });
     assert.partialDeepStrictEqual(lines, [{ msg: 'Changed nodes will be written', nodesSoFar: 1 }]);
     assert.deepEqual(
-      told.filter((line) => line.generation === generation).map(({ step }) => step),
-      ALL,
+      summaries.filter((line) => line.generation === generation).map(({ step }) => step),
+      ALL_STEPS,
     );
   });
 });

@@ -17,20 +17,20 @@ function readExamples(): Example[] {
   const section =
     /^### ([a-z-]+)\n\n.*: `([^`]+)`\n\n```sh\n([\s\S]*?)\n```\n\n```console\n\$ colonnade (.*)\n([\s\S]*?)\n```$/gmu;
   return [...text.matchAll(section)].map(
-    ([, event = '', name = '', script = '', command = '', says = '']) => {
-      return { event, name, script, command, says };
+    ([, event = '', name = '', script = '', command = '', output = '']) => {
+      return { event, name, script, command, says: output };
     },
   );
 }
 
 describe('the examples in docs/automation/hooks.md', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const examples = [...readExamples(), ...MORE_EXAMPLES];
   let world: TestStack;
   let cli: Cli;
   before(async () => {
-    world = owned.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
-    cli = owned.use(await bundledCli(environmentOf(world)));
+    world = resources.use(await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' } }));
+    cli = resources.use(await bundledCli(environmentOf(world)));
     const estate = writeEstate(world.api);
     await world.addMaster('salt-east');
     await estate.minion('salt-east', 'shop-1.example', []);
@@ -44,10 +44,10 @@ describe('the examples in docs/automation/hooks.md', () => {
     await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello');
     const url = '/masters/salt-east/minions/shop-1.example/policies/diff';
     await waitFor('its policies', async () => {
-      const answer = await world.api.send('GET', url);
-      return JSON.stringify(answer.value ?? null, (_, v) => (typeof v === 'bigint' ? Number(v) : v)).includes(
-        'motd',
-      );
+      const response = await world.api.send('GET', url);
+      return JSON.stringify(response.value ?? null, (_, value) =>
+        typeof value === 'bigint' ? Number(value) : value,
+      ).includes('motd');
     });
   });
   /**
@@ -57,17 +57,17 @@ describe('the examples in docs/automation/hooks.md', () => {
   const updateLast = async () => {
     const ids = path.join(world.stack.dir, 'hooks', 'policy-generation-info', 'last-updated-nodeids');
     let changes = 0;
-    const isNamed = () => readFileSync(ids, 'utf8').includes("RUDDER_NODE_IDS=('shop-1.example')");
-    const changeUntilNamed = async () => {
+    const isListed = () => readFileSync(ids, 'utf8').includes("RUDDER_NODE_IDS=('shop-1.example')");
+    const changeUntilListed = async () => {
       if (!(await areGenerationsIdle(world.api))) return false;
-      if (isNamed()) return true;
+      if (isListed()) return true;
       changes += 1;
       await writeEstate(world.api).pillar({ tgt_type: 'root' }, `change_${changes}`, changes);
       return false;
     };
-    await waitFor('a last generation that updated', changeUntilNamed, { limitMs: 30_000, everyMs: 1500 });
+    await waitFor('a last generation that updated', changeUntilListed, { limitMs: 30_000, everyMs: 1500 });
   };
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('there is one for each event', () => {
     assert.deepEqual(examples.map(({ event }) => event).sort(), [...HOOK_EVENT_NAMES].sort());

@@ -39,35 +39,35 @@ type KillableProcess = { process: ServiceProcess; orderFile: string; back: Promi
 
 describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at every step', () => {
   let stack: TestStack;
-  const mortals = new Map<string, KillableProcess>();
+  const killables = new Map<string, KillableProcess>();
   let deaths = 0;
   let bridge: BridgeClient;
   let reader: EstateReader;
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const stopping = new AbortController();
-  const faults: string[] = [];
+  const problems: string[] = [];
   const samples: Sample[] = [];
   let merges = 0;
 
   before(async () => {
-    const orders = owned.use(await tempDir('orders')).path;
-    const orderOf = (name: string) => path.join(orders, name);
+    const ordersDir = resources.use(await tempDir('orders')).path;
+    const getOrderFile = (name: string) => path.join(ordersDir, name);
     const env = async ({ name }: { name: string }): Promise<Record<string, string>> => {
-      if (name === 'crypto-kms') return { ...KMS_ENV, ...killableEnv(orderOf(name)) };
+      if (name === 'crypto-kms') return { ...KMS_ENV, ...killableEnv(getOrderFile(name)) };
       if (name !== 'pillar-api') return {};
-      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...killableEnv(orderOf(name)) };
+      return { REWRAP_PER_SECOND: '150', REWRAP_RUN_MS: '500', ...killableEnv(getOrderFile(name)) };
     };
-    stack = owned.use(await stackForTests({ mergers: 2, env }));
+    stack = resources.use(await stackForTests({ mergers: 2, env }));
     const { dir, secrets, nats, storePath } = stack.stack;
     const name = 'crypto-kms';
-    const second = owned.use(
+    const second = resources.use(
       await startService({
         name,
         portVariable: 'OPS_PORT',
         logFile: path.join(dir, 'logs', 'crypto-kms-2.log'),
         env: {
           ...KMS_ENV,
-          ...killableEnv(orderOf('crypto-kms-2')),
+          ...killableEnv(getOrderFile('crypto-kms-2')),
           NATS_URL: nats.url,
           NATS_NKEY_SEED_FILE: secrets.busNkeyFiles[name],
           KMS_STATE_DIR: path.join(dir, 'kms'),
@@ -80,45 +80,45 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
       }),
     );
     const { kms, api } = stack.stack;
-    for (const [one, process] of Object.entries({
+    for (const [processName, process] of Object.entries({
       'crypto-kms': kms,
       'crypto-kms-2': second,
       'pillar-api': api,
     })) {
-      const mortal = { process, orderFile: orderOf(one), back: Promise.resolve() };
-      mortals.set(one, mortal);
-      startAgain(mortal);
+      const killable = { process, orderFile: getOrderFile(processName), back: Promise.resolve() };
+      killables.set(processName, killable);
+      restartOnExit(killable);
     }
     bridge = stack.bridge(await stack.addMaster('m1'));
-    reader = owned.use(await openSqliteReader({ path: storePath }));
+    reader = resources.use(await openSqliteReader({ path: storePath }));
     const write = writeEstate(stack.api);
     await write.collection('c0');
     await write.minion('m1', 'web', ['c0']);
     for (let i = 0; i < SECRETS; i += 1) {
-      const place = i % 2 === 0 ? { tgt_type: 'root' } : { tgt_type: 'collection', collection_id: 'c0' };
-      const body = { ...place, name: `s${i}`, value: `secret ${i}`, is_secret: true };
+      const target = i % 2 === 0 ? { tgt_type: 'root' } : { tgt_type: 'collection', collection_id: 'c0' };
+      const body = { ...target, name: `s${i}`, value: `secret ${i}`, is_secret: true };
       await stack.api.call('POST', '/pillars', fromPlain(body));
     }
   });
   after(() => {
     stopping.abort();
-    return owned.disposeAsync();
+    return resources.disposeAsync();
   });
 
   /** Requests a merge. A timeout counts as failing closed, so it is returned as an error reply. */
   const merge = () =>
-    bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 }).catch((thrown: ColonnadeError) => {
-      if (thrown.code !== 'unavailable') throw thrown;
-      return { ok: false as const, error: { code: thrown.code, message: thrown.message } };
+    bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 }).catch((error: ColonnadeError) => {
+      if (error.code !== 'unavailable') throw error;
+      return { ok: false as const, error: { code: error.code, message: error.message } };
     });
   const get = async (url: string) => toPlain((await stack.api.call('GET', url)).value ?? null) as never;
-  const versions = async () =>
+  const fetchVersions = async () =>
     ((await get('/keys')) as { items: Version[] }).items.filter(({ name }) => name === 'pillars');
   const post = (url: string, body?: object) =>
     stack.api.call('POST', `/keys/pillars/${url}`, body && fromPlain(body));
 
   /** Describes what is wrong with a reply, which must be complete and contain every secret's original value. */
-  function faultOf(reply: Awaited<ReturnType<typeof merge>>): string | undefined {
+  function findReplyProblem(reply: Awaited<ReturnType<typeof merge>>): string | undefined {
     if (!reply.ok)
       return TRANSIENT_ERRORS.has(reply.error.code) ? '' : `${reply.error.code}: ${reply.error.message}`;
     const pillar = reply.pillar as { [name: string]: unknown };
@@ -127,24 +127,24 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
     return undefined;
   }
 
-  async function mergeAllTheTime(): Promise<void> {
+  async function mergeContinuously(): Promise<void> {
     while (!stopping.signal.aborted) {
-      const fault = faultOf(await merge());
-      if (fault === undefined) merges += 1;
-      else if (fault !== '') faults.push(fault);
+      const problem = findReplyProblem(await merge());
+      if (problem === undefined) merges += 1;
+      else if (problem !== '') problems.push(problem);
       // Pause longer after a refusal, because the restarting processes need the CPU too.
-      await delay(fault === '' ? 50 : 10);
+      await delay(problem === '' ? 50 : 10);
     }
   }
 
   /** Encrypts continuously, and records which key was used each time. */
-  async function sealAllTheTime(): Promise<void> {
+  async function sealContinuously(): Promise<void> {
     for (let i = 0; !stopping.signal.aborted; i += 1) {
       const name = `w${i}`;
       const startMs = Date.now();
       const body = { tgt_type: 'root', name, value: i, is_secret: true };
-      const made = await stack.api.send('POST', '/pillars', fromPlain(body)).catch(() => undefined);
-      if (made?.status === 201) {
+      const response = await stack.api.send('POST', '/pillars', fromPlain(body)).catch(() => undefined);
+      if (response?.status === 201) {
         const { scopes } = await reader.snapshot({
           since: undefined,
           scopes: ['base'],
@@ -152,34 +152,34 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
           masters: [],
           minions: [],
         });
-        const found = [...scopes.values()].flat().find((one) => one.name === name);
-        assert.ok(found !== undefined);
-        samples.push({ startMs, kid: (found.value as { $enc: { kid: string } }).$enc.kid });
-        const headers = { 'if-match': made.headers.get('etag') ?? '' };
-        const pid = String((toPlain(made.value ?? null) as { pid: string }).pid);
+        const pillar = [...scopes.values()].flat().find((candidate) => candidate.name === name);
+        assert.ok(pillar !== undefined);
+        samples.push({ startMs, kid: (pillar.value as { $enc: { kid: string } }).$enc.kid });
+        const headers = { 'if-match': response.headers.get('etag') ?? '' };
+        const pid = String((toPlain(response.value ?? null) as { pid: string }).pid);
         await stack.api.send('DELETE', `/pillars/${pid}`, undefined, headers).catch(() => undefined);
       }
       await delay(80);
     }
   }
 
-  function startAgain(mortal: KillableProcess): void {
-    void mortal.process.endedByItself().then(({ signal }) => {
-      if (signal !== 'SIGKILL') faults.push(`${mortal.process.name} ended with ${signal}`);
+  function restartOnExit(killable: KillableProcess): void {
+    void killable.process.endedByItself().then(({ signal }) => {
+      if (signal !== 'SIGKILL') problems.push(`${killable.process.name} ended with ${signal}`);
       deaths += 1;
-      mortal.back = bringBack(mortal);
+      killable.back = restart(killable);
     });
   }
 
-  async function bringBack(mortal: KillableProcess): Promise<void> {
+  async function restart(killable: KillableProcess): Promise<void> {
     const start = async () => {
       // A process that is ordered to die during startup needs one more restart.
-      await callOffDeath(mortal.orderFile);
-      await mortal.process.restart();
+      await callOffDeath(killable.orderFile);
+      await killable.process.restart();
       return true;
     };
-    await waitFor(`${mortal.process.name} to be back`, start, { limitMs: 30_000 });
-    startAgain(mortal);
+    await waitFor(`${killable.process.name} to be back`, start, { limitMs: 30_000 });
+    restartOnExit(killable);
   }
 
   /**
@@ -187,104 +187,105 @@ describe('the key lifecycle with live merges, two KMS replicas, and kill -9 at e
    * is killed and restarted.
    */
   async function retryThroughKills(
-    what: string,
+    description: string,
     { step, names }: { step: number; names: readonly string[] },
-    ask: () => Promise<unknown>,
-    isSo: () => Promise<boolean>,
+    sendRequest: () => Promise<unknown>,
+    isDone: () => Promise<boolean>,
   ): Promise<void> {
     const order = { step, when: step % 2 === 1 ? 'before' : 'after', below: stack.stack.dir } as const;
-    for (const name of names) await orderDeath((mortals.get(name) ?? assert.fail(name)).orderFile, order);
-    await ask().catch(() => undefined);
-    const again = async () => {
-      if (await isSo()) return true;
-      await ask().catch(() => undefined);
+    for (const name of names) await orderDeath((killables.get(name) ?? assert.fail(name)).orderFile, order);
+    await sendRequest().catch(() => undefined);
+    const attempt = async () => {
+      if (await isDone()) return true;
+      await sendRequest().catch(() => undefined);
       return undefined;
     };
-    await waitFor(what, again, { limitMs: 60_000 });
-    for (const { orderFile, back } of mortals.values()) {
+    await waitFor(description, attempt, { limitMs: 60_000 });
+    for (const { orderFile, back } of killables.values()) {
       await callOffDeath(orderFile);
       await back;
     }
-    await wholeMerge(what);
+    await assertCompleteMerge(description);
   }
 
-  async function wholeMerge(when: string): Promise<void> {
+  async function assertCompleteMerge(when: string): Promise<void> {
     const reply = await waitFor(
       `a whole merge, ${when}`,
       async () => {
-        const now = await merge();
-        return now.ok ? now : undefined;
+        const latestReply = await merge();
+        return latestReply.ok ? latestReply : undefined;
       },
       { limitMs: 30_000 },
     );
-    assert.equal(faultOf(reply), undefined, when);
+    assert.equal(findReplyProblem(reply), undefined, when);
   }
 
-  const stateOf = async (version: number) =>
-    (await versions()).find((one) => one.version === version)?.state ?? 'none';
-  const left = async () => ((await get('/keys/pillars/rewrap')) as { left: number }).left;
+  const fetchKeyState = async (version: number) =>
+    (await fetchVersions()).find((candidate) => candidate.version === version)?.state ?? 'none';
+  const countRemaining = async () => ((await get('/keys/pillars/rewrap')) as { left: number }).left;
 
   test('each key is created, replaced, barred, destroyed and restored', async () => {
-    const busy = [mergeAllTheTime(), sealAllTheTime()];
-    for (const [life, step] of STEPS.entries()) {
-      const [before, next] = [life + 1, life + 2];
+    const backgroundLoops = [mergeContinuously(), sealContinuously()];
+    for (const [cycle, step] of STEPS.entries()) {
+      const [before, next] = [cycle + 1, cycle + 2];
       await retryThroughKills(
         `version ${next} is made`,
         { step, names: KMS },
         () => post('rotate'),
-        async () => (await stateOf(next)) !== 'none',
+        async () => (await fetchKeyState(next)) !== 'none',
       );
-      await waitFor('it to seal', async () => ((await stateOf(next)) === 'active' ? true : undefined), {
+      await waitFor('it to seal', async () => ((await fetchKeyState(next)) === 'active' ? true : undefined), {
         limitMs: 30_000,
       });
       await retryThroughKills(
         'the rewrap has ended',
         { step, names: [...KMS, 'pillar-api'] },
         () => post('rewrap'),
-        async () => (await left()) === 0,
+        async () => (await countRemaining()) === 0,
       );
       await retryThroughKills(
         `version ${before} opens nothing`,
         { step, names: [...KMS, 'pillar-api'] },
         () => post('min-version', { version: next }),
-        async () => (await versions()).some((one) => one.version === before && !one.opens),
+        async () =>
+          (await fetchVersions()).some((candidate) => candidate.version === before && !candidate.opens),
       );
       await retryThroughKills(
         `version ${before} is destroyed`,
         { step, names: KMS },
         () => post('destroy', { version: before }),
-        async () => (await stateOf(before)) === 'destroyed',
+        async () => (await fetchKeyState(before)) === 'destroyed',
       );
       await retryThroughKills(
         `version ${before} is taken back`,
         { step, names: KMS },
         () => post('undestroy', { version: before }),
-        async () => (await stateOf(before)) === 'retired',
+        async () => (await fetchKeyState(before)) === 'retired',
       );
       // No process is ordered to die here, but a replica may have died at the very end of the previous step.
       await retryThroughKills(
         `version ${before} is destroyed again`,
         { step, names: [] },
         () => post('destroy', { version: before }),
-        async () => (await stateOf(before)) === 'destroyed',
+        async () => (await fetchKeyState(before)) === 'destroyed',
       );
     }
     // The amount of work that the clients have done so far depends on the machine.
     const hasWorked = () => merges > 50 && samples.length > 20;
     await waitFor('enough whole merges and seals', hasWorked, { limitMs: 60_000 });
     stopping.abort();
-    await Promise.all(busy);
-    assert.deepEqual(faults.slice(0, 3), []);
+    await Promise.all(backgroundLoops);
+    assert.deepEqual(problems.slice(0, 3), []);
     assert.ok(deaths >= 3 * STEPS.length, `${deaths} kills`);
-    const all = await versions();
+    const allVersions = await fetchVersions();
     assert.deepEqual(
-      all.map(({ state, values }) => [state, values > 0]),
+      allVersions.map(({ state, values }) => [state, values > 0]),
       [...STEPS.map(() => ['destroyed', false]), ['active', true]],
     );
     // Find values encrypted by a version that had already been superseded when the request was made.
     const late = samples.filter(({ startMs, kid }) => {
-      const { version } = all.find((one) => one.kid === kid) ?? assert.fail(kid);
-      const successor = all.find((one) => one.version === version + 1);
+      const { version } = allVersions.find((candidate) => candidate.kid === kid) ?? assert.fail(kid);
+      const successor = allVersions.find((candidate) => candidate.version === version + 1);
       return successor !== undefined && Date.parse(successor.active_from) <= startMs;
     });
     assert.deepEqual(late, []);

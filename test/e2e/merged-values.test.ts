@@ -12,7 +12,7 @@ import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts'
 const VALUE = '{"zeta":1,"22":2,"*":3,"alpha":{"b":1,"a":2}}';
 const ROOT = { tgt_type: 'root' };
 const WEB = { tgt_type: 'collection', collection_id: 'web' };
-const OWN = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
+const MINION_TARGET = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
 
 let world: TestStack;
 let credentials: MasterCredentials;
@@ -34,10 +34,10 @@ after(async () => {
 });
 
 /** Returns one key of the pillar, serialized as the Salt master receives it. */
-async function received(name: string, pillarenv = 'auto'): Promise<string> {
+async function fetchValue(name: string, pillarenv = 'auto'): Promise<string> {
   const { master, token } = credentials;
-  const asked = { v: 1, event: BRIDGE_EVENT, master, minion_id: 'web-1', pillarenv, token } as const;
-  const id = await world.bridge(credentials).sendRaw(writeBridgeRequest({ ...asked, ttl_ms: 10_000 }));
+  const request = { v: 1, event: BRIDGE_EVENT, master, minion_id: 'web-1', pillarenv, token } as const;
+  const id = await world.bridge(credentials).sendRaw(writeBridgeRequest({ ...request, ttl_ms: 10_000 }));
   const [, text = ''] = (await redis.blpop(bridgeReplyKey(master, id), 10)) ?? [];
   const { pillar } = parseValue(text) as ValueObject;
   assert.ok(pillar, text);
@@ -50,113 +50,113 @@ async function change(pid: string, action: string, body?: ValueObject): Promise<
     .value as ValueObject;
 }
 
-async function bulk(route: string, body?: string): Promise<string> {
+async function callBulkRoute(route: string, body?: string): Promise<string> {
   const { api, secrets } = world.stack;
-  const answer = await fetch(new URL(route, api.url), {
+  const response = await fetch(new URL(route, api.url), {
     headers: { authorization: `Bearer ${secrets.adminToken}`, 'content-type': 'application/x-ndjson' },
     ...(body === undefined ? {} : { method: 'POST', body }),
   });
-  return await answer.text();
+  return await response.text();
 }
 
-async function colonnade(words: string): Promise<string> {
+async function colonnade(args: string): Promise<string> {
   const { api, secrets } = world.stack;
   const main = cliProgram();
   const env = { ...process.env, COLONNADE_URL: api.url, COLONNADE_TOKEN: secrets.adminToken };
-  return (await promisify(execFile)(process.execPath, [main, ...words.split(' ')], { env })).stdout;
+  return (await promisify(execFile)(process.execPath, [main, ...args.split(' ')], { env })).stdout;
 }
 
-async function explained(name: string, more: ValueObject = {}): Promise<ValueObject> {
+async function explainKey(name: string, overrides: ValueObject = {}): Promise<ValueObject> {
   const { value } = await world.api.call('POST', '/explain/preview', {
     master: 'm1',
     minion_id: 'web-1',
-    ...more,
+    ...overrides,
   });
   return ((value as ValueObject).keys as ValueObject[]).find((key) => key.name === name) ?? {};
 }
 
 test('a Salt master gets the keys of a mapping in the order of the request that wrote it', async () => {
   await write.pillar(ROOT, 'mapping', parseValue(VALUE));
-  assert.equal(await received('mapping'), VALUE);
+  assert.equal(await fetchValue('mapping'), VALUE);
 });
 
 test('a secret keeps its order when it is moved, restored, exported, imported and unsealed', async () => {
   const { pid } = await write.pillar(ROOT, 'sealed', parseValue(VALUE), true);
-  assert.equal(await received('sealed'), VALUE);
+  assert.equal(await fetchValue('sealed'), VALUE);
   const { clock = null } = await change(pid, 'move', WEB);
-  assert.equal(await received('sealed'), VALUE);
+  assert.equal(await fetchValue('sealed'), VALUE);
   await change(pid, 'replace', { value: { b: 1n, a: 2n } });
-  assert.equal(await received('sealed'), '{"b":1,"a":2}');
+  assert.equal(await fetchValue('sealed'), '{"b":1,"a":2}');
   await change(pid, 'restore', { tick: clock });
-  assert.equal(await received('sealed'), VALUE);
-  const exported = await bulk('/export?format=json');
+  assert.equal(await fetchValue('sealed'), VALUE);
+  const exported = await callBulkRoute('/export?format=json');
   assert.doesNotMatch(exported, /\$order/u);
-  assert.match(await bulk('/import?dry_run=true', exported), /"acceptable":true.*"diff":\[\]/u);
+  assert.match(await callBulkRoute('/import?dry_run=true', exported), /"acceptable":true.*"diff":\[\]/u);
   await change(pid, 'replace', { value: 'other' });
-  await bulk('/import?replace_secrets=true', exported);
-  assert.equal(await received('sealed'), VALUE);
+  await callBulkRoute('/import?replace_secrets=true', exported);
+  assert.equal(await fetchValue('sealed'), VALUE);
   assert.equal(orderedText((await change(pid, 'unseal')).value ?? null), VALUE);
 });
 
 test('mappings are merged across scopes when the merge options say so', async () => {
   await write.pillar(ROOT, 'nginx', parseValue('{"user":"www","ports":[80]}'));
   const web = await write.pillar(WEB, 'nginx', parseValue('{"ports":[80,443],"8":1}'));
-  assert.equal(await received('nginx'), '{"ports":[80,443],"8":1}');
+  assert.equal(await fetchValue('nginx'), '{"ports":[80,443],"8":1}');
   await write.pillar(ROOT, 'colonnade_merge', { nginx: 'deep_append' });
-  assert.equal(await received('nginx'), '{"user":"www","ports":[80,80,443],"8":1}');
+  assert.equal(await fetchValue('nginx'), '{"user":"www","ports":[80,80,443],"8":1}');
   const options = await write.pillar(WEB, 'colonnade_merge', { nginx: 'deep_unique' });
   const merged = '{"user":"www","ports":[80,443],"8":1}';
-  assert.equal(await received('nginx'), merged);
-  assert.equal(await received('colonnade_merge'), 'null');
+  assert.equal(await fetchValue('nginx'), merged);
+  assert.equal(await fetchValue('colonnade_merge'), 'null');
   const tree = await colonnade('explain web-1 --master m1 --name nginx');
   assert.match(
     tree,
     /user +www +base\n.*ports +\[80, 443\] +base and collection web\n.*'8' +1 +collection web/u,
   );
 
-  const changes = [{ op: 'set', ...OWN, name: 'nginx', value: { user: 'app' } }];
+  const changes = [{ op: 'set', ...MINION_TARGET, name: 'nginx', value: { user: 'app' } }];
   assert.equal(
-    orderedText((await explained('nginx', { changes })).value ?? null),
+    orderedText((await explainKey('nginx', { changes })).value ?? null),
     merged.replace('www', 'app'),
   );
   const { clock } = await write.update(options.pid, { nginx: 'deep' });
   await write.update(web.pid, { key: 'hidden' });
   assert.equal(
-    orderedText((await explained('nginx', { at: BigInt(Number(clock) - 1) })).value ?? null),
+    orderedText((await explainKey('nginx', { at: BigInt(Number(clock) - 1) })).value ?? null),
     merged,
   );
 
   await change(web.pid, 'seal');
-  await write.pillar(OWN, 'nginx', { user: 'app' });
-  assert.equal(await received('nginx'), '{"user":"app","ports":[80],"key":"hidden"}');
-  const secret = await explained('nginx');
+  await write.pillar(MINION_TARGET, 'nginx', { user: 'app' });
+  assert.equal(await fetchValue('nginx'), '{"user":"app","ports":[80],"key":"hidden"}');
+  const secret = await explainKey('nginx');
   assert.deepEqual([secret.is_secret, secret.value], [true, '*******']);
   assert.doesNotMatch(orderedText(secret), /hidden|"key"|\$enc/u);
 });
 
 test('a default strategy merges every other mapping, and explain agrees', async () => {
   await write.pillar(ROOT, 'agent', { port: 1n });
-  await write.pillar(OWN, 'agent', { tls: true });
-  const { pid } = await write.pillar(OWN, 'colonnade_merge', { '*': 'deep' });
-  assert.equal(await received('agent'), '{"tls":true}');
+  await write.pillar(MINION_TARGET, 'agent', { tls: true });
+  const { pid } = await write.pillar(MINION_TARGET, 'colonnade_merge', { '*': 'deep' });
+  assert.equal(await fetchValue('agent'), '{"tls":true}');
   await write.update(pid, { '*': { default: 'deep' } });
-  assert.equal(await received('agent'), '{"port":1,"tls":true}');
-  assert.equal(orderedText((await explained('agent')).value ?? null), '{"port":1,"tls":true}');
-  for (const wrong of ['{"*":{"default":"recurse"}}', '{"agent":{"default":"deep"}}', '{"*":{}}'])
-    await assert.rejects(write.update(pid, parseValue(wrong)), /one of whole, deep/u);
+  assert.equal(await fetchValue('agent'), '{"port":1,"tls":true}');
+  assert.equal(orderedText((await explainKey('agent')).value ?? null), '{"port":1,"tls":true}');
+  for (const invalid of ['{"*":{"default":"recurse"}}', '{"agent":{"default":"deep"}}', '{"*":{}}'])
+    await assert.rejects(write.update(pid, parseValue(invalid)), /one of whole, deep/u);
   await colonnade(`pillar delete ${pid} --yes`);
 });
 
 test('invalid merge options are refused on every write path', async () => {
-  const wrong = { nginx: 'recurse' };
+  const invalid = { nginx: 'recurse' };
   const refusal = /one of whole, deep/u;
-  await assert.rejects(write.pillar(OWN, 'colonnade_merge', wrong), refusal);
-  const other = await write.pillar(OWN, 'other', wrong);
+  await assert.rejects(write.pillar(MINION_TARGET, 'colonnade_merge', invalid), refusal);
+  const other = await write.pillar(MINION_TARGET, 'other', invalid);
   await assert.rejects(change(other.pid, 'rename', { name: 'colonnade_merge' }), refusal);
-  const record = { kind: 'pillar', ...OWN, name: 'colonnade_merge', value: wrong };
-  assert.match(await bulk('/import', JSON.stringify(record)), refusal);
-  const { pid } = await write.pillar(OWN, 'colonnade_merge', {});
-  await assert.rejects(write.update(pid, wrong), refusal);
+  const record = { kind: 'pillar', ...MINION_TARGET, name: 'colonnade_merge', value: invalid };
+  assert.match(await callBulkRoute('/import', JSON.stringify(record)), refusal);
+  const { pid } = await write.pillar(MINION_TARGET, 'colonnade_merge', {});
+  await assert.rejects(write.update(pid, invalid), refusal);
   await assert.rejects(change(pid, 'seal'), refusal);
 });
 
@@ -165,12 +165,12 @@ test('pillars and secrets of an environment reach only the minions that are in i
   await assert.rejects(colonnade('pillar get stage --root'), /base has no pillar "stage"/u);
   await write.pillar(ROOT, 'stage', 'live');
   const { pid } = await write.pillar({ ...ROOT, env: 'dev' }, 'dev_key', 'k', true);
-  assert.deepEqual([await received('stage'), await received('dev_key')], ['"live"', 'null']);
-  assert.equal(await received('stage', 'auto,dev'), '"testing"');
-  const exported = await bulk('/export?format=json');
+  assert.deepEqual([await fetchValue('stage'), await fetchValue('dev_key')], ['"live"', 'null']);
+  assert.equal(await fetchValue('stage', 'auto,dev'), '"testing"');
+  const exported = await callBulkRoute('/export?format=json');
   await write.remove(pid);
-  await bulk('/import', exported);
-  assert.equal(await received('dev_key', 'auto,dev'), '"k"');
+  await callBulkRoute('/import', exported);
+  assert.equal(await fetchValue('dev_key', 'auto,dev'), '"k"');
   await assert.rejects(write.pillar({ ...ROOT, env: 'dve' }, 'stage', 'x'), /no master lists/u);
   await assert.rejects(
     write.pillar({ ...WEB, env: 'dev' }, 'stage', 'x'),

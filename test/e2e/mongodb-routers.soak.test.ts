@@ -13,25 +13,25 @@ import { waitFor } from '../support/wait-for.ts';
 test('routers are recognized, even one that has never answered', {
   skip: await skipWithoutMongod(),
 }, async () => {
-  await using owned = new AsyncDisposableStack();
-  const config = new URL(owned.use(await startReplicaSet({ members: 1, flags: ['--configsvr'] })).url);
-  const [up, down] = [await freePort(), await freePort()];
+  await using resources = new AsyncDisposableStack();
+  const config = new URL(resources.use(await startReplicaSet({ members: 1, flags: ['--configsvr'] })).url);
+  const [upPort, downPort] = [await freePort(), await freePort()];
   const configdb = `${config.searchParams.get('replicaSet')}/${config.host}`;
   const router = await startChild({
     command: path.join(path.dirname(await findMongod()), 'mongos'),
-    args: ['--configdb', configdb, '--bind_ip', '127.0.0.1', '--port', String(up), '--nounixsocket'],
-    logFile: path.join(owned.use(await tempDir('mongos')).path, 'mongos.log'),
+    args: ['--configdb', configdb, '--bind_ip', '127.0.0.1', '--port', String(upPort), '--nounixsocket'],
+    logFile: path.join(resources.use(await tempDir('mongos')).path, 'mongos.log'),
   });
-  owned.defer(async () => {
+  resources.defer(async () => {
     router.signal('SIGKILL');
     await router.exited;
   });
-  const client = owned.use(new MongoClient(`mongodb://127.0.0.1:${up},127.0.0.1:${down}`));
+  const client = resources.use(new MongoClient(`mongodb://127.0.0.1:${upPort},127.0.0.1:${downPort}`));
   const listMembers = watchMembers(client);
   await waitFor('the router', () => client.connect(), { limitMs: 120_000 });
   await waitFor('both members', () => listMembers().length === 2);
   assert.deepEqual(listMembers(), [
-    { address: `127.0.0.1:${up}`, fault: null, role: 'router' },
-    { address: `127.0.0.1:${down}`, fault: 'does not answer', role: 'router' },
+    { address: `127.0.0.1:${upPort}`, fault: null, role: 'router' },
+    { address: `127.0.0.1:${downPort}`, fault: 'does not answer', role: 'router' },
   ]);
 });

@@ -19,19 +19,20 @@ import { waitFor } from '../support/wait-for.ts';
 const root = { tgt_type: 'root' };
 type Version = { name: string; state: string; values: number };
 const WRITES = 60;
-const [skip, skipOwn] = [await skipWithoutMongo(), await skipWithoutMongod()];
+const [skip, skipOwnServer] = [await skipWithoutMongo(), await skipWithoutMongod()];
 
-const ask = (bridge: BridgeClient) => bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
+const requestPillar = (bridge: BridgeClient) =>
+  bridge.ask({ minionId: 'web', pillarenv: 'auto', ttlMs: 5000 });
 
-async function merged(bridge: BridgeClient): Promise<Record<string, unknown>> {
-  const reply = await ask(bridge);
+async function fetchMerged(bridge: BridgeClient): Promise<Record<string, unknown>> {
+  const reply = await requestPillar(bridge);
   assert.ok(reply.ok, JSON.stringify(reply.ok ? '' : reply.error));
   return toPlain(reply.pillar) as Record<string, unknown>;
 }
 
 describe('the full stack on MongoDB', () => {
   test('merges are fresh on every merger, and fail closed while the database is down', {
-    skip: skipOwn,
+    skip: skipOwnServer,
   }, async () => {
     await using mongo = await startReplicaSet({ members: 1, build: 'mongodb8' });
     const env = storeEnv(mongo, nameDatabase());
@@ -40,20 +41,26 @@ describe('the full stack on MongoDB', () => {
     const write = writeEstate(stack.api);
     await write.minion('m1', 'web', []);
     const counter = await write.pillar(root, 'counter', -1n);
-    const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
-    await write.pillar(own, 'password', 'sealed and opened', true);
+    const minionTarget = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
+    await write.pillar(minionTarget, 'password', 'sealed and opened', true);
     for (let i = 0; i < WRITES; i++) {
       await write.update(counter.pid, BigInt(i));
-      for (const pillar of await Promise.all([merged(bridge), merged(bridge), merged(bridge)])) {
+      for (const pillar of await Promise.all([
+        fetchMerged(bridge),
+        fetchMerged(bridge),
+        fetchMerged(bridge),
+      ])) {
         assert.deepEqual(pillar, { counter: i, password: 'sealed and opened' });
       }
     }
     await mongo.members[0]?.kill('SIGKILL');
-    const away = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
-    assert.equal(away.ok ? 'ok' : away.error.code, 'unavailable');
+    const outageReply = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
+    assert.equal(outageReply.ok ? 'ok' : outageReply.error.code, 'unavailable');
     await mongo.members[0]?.restart();
-    const back = await waitFor('merges to come back', () => merged(bridge), { limitMs: 30_000 });
-    assert.deepEqual(back, { counter: WRITES - 1, password: 'sealed and opened' });
+    const recoveredPillar = await waitFor('merges to come back', () => fetchMerged(bridge), {
+      limitMs: 30_000,
+    });
+    assert.deepEqual(recoveredPillar, { counter: WRITES - 1, password: 'sealed and opened' });
   });
 
   test('after a key rotation, values and their history are rewrapped, and the old key is barred and destroyed', {
@@ -66,63 +73,67 @@ describe('the full stack on MongoDB', () => {
     const bridge = stack.bridge(await stack.addMaster('m1'));
     const write = writeEstate(api);
     await write.minion('m1', 'web', []);
-    const [kept, gone] = [
+    const [keptPillar, deletedPillar] = [
       await write.pillar(root, 'kept', 'first', true),
       await write.pillar(root, 'gone', 'x', true),
     ];
-    const etag = (await api.call('GET', `/pillars/${kept.pid}`)).headers.get('etag') ?? '';
-    await api.call('POST', `/pillars/${kept.pid}/replace`, { value: 'second' }, { 'if-match': etag });
-    await write.remove(gone.pid);
+    const etag = (await api.call('GET', `/pillars/${keptPillar.pid}`)).headers.get('etag') ?? '';
+    await api.call('POST', `/pillars/${keptPillar.pid}/replace`, { value: 'second' }, { 'if-match': etag });
+    await write.remove(deletedPillar.pid);
     const key = async (url: string, body?: Value) =>
       toPlain((await api.call('POST', `/keys/pillars/${url}`, body)).value ?? null) as Record<
         string,
         unknown
       >;
-    const versions = async () => {
+    const fetchVersions = async () => {
       const { items } = toPlain((await api.call('GET', '/keys')).value ?? null) as { items: Version[] };
       return items.filter(({ name }) => name === 'pillars');
     };
     // The five values are one pillar, its two versions, and two versions of the deleted pillar.
     assert.deepEqual(
-      (await versions()).map(({ values }) => values),
+      (await fetchVersions()).map(({ values }) => values),
       [5],
     );
     await key('rotate');
-    await waitFor('the next version to seal', async () => (await versions())[1]?.state === 'active');
+    await waitFor('the next version to seal', async () => (await fetchVersions())[1]?.state === 'active');
     await key('rewrap');
-    await waitFor('the rewrap', async () => (await versions())[0]?.values === 0, { limitMs: 30_000 });
+    await waitFor('the rewrap', async () => (await fetchVersions())[0]?.values === 0, { limitMs: 30_000 });
     assert.deepEqual(
-      (await versions()).map(({ values }) => values),
+      (await fetchVersions()).map(({ values }) => values),
       [0, 5],
     );
-    assert.equal((await api.call('GET', `/pillars/${kept.pid}`)).status, 200);
+    assert.equal((await api.call('GET', `/pillars/${keptPillar.pid}`)).status, 200);
     await key('min-version', { version: 2n });
     assert.equal((await key('destroy', { version: 1n })).state, 'destroyed');
-    assert.deepEqual(await merged(bridge), { kept: 'second' });
-    const { items } = toPlain((await api.call('GET', `/pillars/${kept.pid}/versions`)).value ?? null) as {
+    assert.deepEqual(await fetchMerged(bridge), { kept: 'second' });
+    const { items } = toPlain(
+      (await api.call('GET', `/pillars/${keptPillar.pid}/versions`)).value ?? null,
+    ) as {
       items: { clock: number }[];
     };
-    const now = (await api.call('GET', `/pillars/${kept.pid}`)).headers.get('etag') ?? '';
+    const currentEtag = (await api.call('GET', `/pillars/${keptPillar.pid}`)).headers.get('etag') ?? '';
     const tick = BigInt(Math.min(...items.map(({ clock }) => clock)));
-    await api.call('POST', `/pillars/${kept.pid}/restore`, { tick }, { 'if-match': now });
-    assert.deepEqual(await merged(bridge), { kept: 'first' });
+    await api.call('POST', `/pillars/${keptPillar.pid}/restore`, { tick }, { 'if-match': currentEtag });
+    assert.deepEqual(await fetchMerged(bridge), { kept: 'first' });
   });
 
   test('an accepted generation keeps the order of merged secrets, even after their old key is destroyed', {
     skip,
   }, async () => {
     await using mongo = await mongoForTests();
-    const fast = { KMS_KEY_PREPUBLISH_S: '1', GENERATION_DEBOUNCE_MS: '50' };
-    await using world = await stackForTests({ env: { ...storeEnv(mongo, mongo.freshDatabase()), ...fast } });
+    const fastSettings = { KMS_KEY_PREPUBLISH_S: '1', GENERATION_DEBOUNCE_MS: '50' };
+    await using world = await stackForTests({
+      env: { ...storeEnv(mongo, mongo.freshDatabase()), ...fastSettings },
+    });
     const { api } = world;
     const [bridge, write] = [world.bridge(await world.addMaster('m1')), writeEstate(api)];
     const change = async (method: 'PUT' | 'POST', url: string, action: string, body: Value) =>
       api.call(method, url + action, body, {
         'if-match': (await api.call('GET', url)).headers.get('etag') ?? '',
       });
-    const serves = (text: string) =>
+    const waitUntilServed = (text: string) =>
       waitFor(text, async () => {
-        const reply = await ask(bridge);
+        const reply = await requestPillar(bridge);
         return reply.ok && orderedText(reply.pillar).includes(text);
       });
     await write.collection('all');
@@ -131,16 +142,16 @@ describe('the full stack on MongoDB', () => {
     await write.pillar(root, 'colonnade_merge', { db: 'deep' });
     await write.pillar(root, 'db', parseValue('{"z":{"80":1,"22":2}}'), true);
     await write.pillar({ tgt_type: 'collection', collection_id: 'all' }, 'db', parseValue('{"9":0,"1":0}'));
-    const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
-    const secret = await write.pillar(own, 'db', parseValue('{"z":{"3":3,"4":4}}'), true);
+    const minionTarget = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
+    const secret = await write.pillar(minionTarget, 'db', parseValue('{"z":{"3":3,"4":4}}'), true);
     const plain = await write.pillar(root, 'ports', parseValue('{"22":1,"80":1}'));
-    await serves('"db":{"z":{"80":1,"22":2,"3":3,"4":4},"9":0,"1":0},"ports":{"22":1,"80":1}');
+    await waitUntilServed('"db":{"z":{"80":1,"22":2,"3":3,"4":4},"9":0,"1":0},"ports":{"22":1,"80":1}');
     // Only the order changes.
     await write.update(plain.pid, parseValue('{"80":1,"22":1}'));
-    await serves('"ports":{"80":1,"22":1}');
+    await waitUntilServed('"ports":{"80":1,"22":1}');
     await change('POST', `/pillars/${secret.pid}`, '/replace', parseValue('{"value":{"z":{"4":4,"3":3}}}'));
     const accepted = '"db":{"z":{"80":1,"22":2,"4":4,"3":3},"9":0,"1":0},"ports":{"80":1,"22":1}';
-    await serves(accepted);
+    await waitUntilServed(accepted);
 
     const hook = path.join(world.stack.hooksDir, 'policy-generation-node-ready', '20-refuse');
     await writeFile(hook, '#!/bin/sh\nexit 1\n', { mode: 0o755 });
@@ -155,7 +166,7 @@ describe('the full stack on MongoDB', () => {
       { limitMs: 60_000 },
     );
     await api.call('POST', '/keys/pillars/destroy', { version: 1n });
-    await serves(accepted);
+    await waitUntilServed(accepted);
   });
 
   test('with CACHE=off, a merge returns what another program wrote to the database', {
@@ -168,15 +179,15 @@ describe('the full stack on MongoDB', () => {
     const write = writeEstate(stack.api);
     await write.minion('m1', 'web', []);
     await write.pillar(root, 'ours', 1n);
-    assert.deepEqual(await merged(bridge), { ours: 1 });
+    assert.deepEqual(await fetchMerged(bridge), { ours: 1 });
     const auth =
       mongo.user === undefined ? {} : { auth: { username: mongo.user, password: mongo.password ?? '' } };
     await using client = new MongoClient(mongo.url, auth);
     const pillars = client.db(database).collection('pillars');
-    const theirs = { ...root, tgt_id: 'root', pillarenv: 'base', name: 'theirs', is_secret: false };
+    const foreignPillar = { ...root, tgt_id: 'root', pillarenv: 'base', name: 'theirs', is_secret: false };
     for (let value = 0; value < 10; value++) {
-      await pillars.updateOne(theirs, { $set: { value } }, { upsert: true });
-      assert.deepEqual(await merged(bridge), { ours: 1, theirs: value });
+      await pillars.updateOne(foreignPillar, { $set: { value } }, { upsert: true });
+      assert.deepEqual(await fetchMerged(bridge), { ours: 1, theirs: value });
     }
   });
 });

@@ -19,41 +19,49 @@ const minion = { tgt_type: 'minion', master: 'm1', minion_id: 'web' };
 describe('the plaintext of a secret', () => {
   let stack: TestStack;
   let bridge: BridgeClient;
-  let temporary: string;
+  let tempPath: string;
 
   before(async () => {
-    temporary = await mkdtemp(path.join(tmpdir(), 'colonnade-tmp-'));
-    stack = await stackForTests({ mergers: 2, env: { LOG_LEVEL: 'trace', TMPDIR: temporary } });
+    tempPath = await mkdtemp(path.join(tmpdir(), 'colonnade-tmp-'));
+    stack = await stackForTests({ mergers: 2, env: { LOG_LEVEL: 'trace', TMPDIR: tempPath } });
     bridge = stack.bridge(await stack.addMaster('m1'));
   });
   after(async () => {
     await stack[Symbol.asyncDispose]();
-    await rm(temporary, { recursive: true, force: true });
+    await rm(tempPath, { recursive: true, force: true });
   });
 
   test('is in none of our files, streams, stores, logs or lists after a full run', async () => {
     await useSecrets(stack, bridge);
     await provokeErrors(stack, bridge);
     const { api } = stack;
-    const shown: string[] = [];
-    for (const [method, where, body] of [
+    const outputs: string[] = [];
+    for (const [method, route, body] of [
       ['POST', '/pillars/list', {}],
       ['GET', '/explain?master=m1&minion_id=web', undefined],
     ] as const) {
-      const answer = await api.call(method, where, body);
-      shown.push(
-        ...findTraces(`${method} ${where}`, Buffer.from(JSON.stringify(answer.value, bigintAsText)), SECRETS),
+      const response = await api.call(method, route, body);
+      outputs.push(
+        ...findTraces(
+          `${method} ${route}`,
+          Buffer.from(JSON.stringify(response.value, stringifyBigint)),
+          SECRETS,
+        ),
       );
     }
-    for (const url of [stack.stack.api.url, stack.stack.kms.url, ...stack.stack.mergers.map((m) => m.url)]) {
+    for (const url of [
+      stack.stack.api.url,
+      stack.stack.kms.url,
+      ...stack.stack.mergers.map((merger) => merger.url),
+    ]) {
       const metrics = await (await fetch(`${url}/metrics`)).text();
-      shown.push(...findTraces(`${url}/metrics`, Buffer.from(metrics), SECRETS));
+      outputs.push(...findTraces(`${url}/metrics`, Buffer.from(metrics), SECRETS));
     }
-    shown.push(...(await searchRedis(stack)));
+    outputs.push(...(await searchRedis(stack)));
     const disk = await searchFolder(stack.stack.dir, SECRETS);
-    const temp = await searchFolder(temporary, SECRETS);
+    const temp = await searchFolder(tempPath, SECRETS);
     assert.ok(disk.files > 15, `only ${disk.files} files were searched`);
-    assert.deepEqual([...shown, ...disk.traces, ...temp.traces], []);
+    assert.deepEqual([...outputs, ...disk.traces, ...temp.traces], []);
   });
 
   test('would be found, because the search detects every encoding that it knows', () => {
@@ -70,7 +78,7 @@ describe('the plaintext of a secret', () => {
   });
 });
 
-function bigintAsText(_: string, value: unknown): unknown {
+function stringifyBigint(_: string, value: unknown): unknown {
   return typeof value === 'bigint' ? value.toString() : value;
 }
 
@@ -101,7 +109,7 @@ async function useSecrets({ api, stack }: TestStack, bridge: BridgeClient): Prom
 /** Values tend to leak through error messages, so send secrets in all the wrong places. */
 async function provokeErrors({ api, stack }: TestStack, bridge: BridgeClient): Promise<void> {
   const secret = SECRETS[0] as string;
-  const wrong: readonly [string, string, Value][] = [
+  const invalidRequests: readonly [string, string, Value][] = [
     ['POST', '/pillars', fromPlain({ ...minion, name: 'secret_0', value: secret, is_secret: true })],
     ['POST', '/pillars', fromPlain({ ...minion, name: 'x', value: secret, is_secret: 'yes' })],
     [
@@ -112,10 +120,13 @@ async function provokeErrors({ api, stack }: TestStack, bridge: BridgeClient): P
     ['POST', '/pillars', fromPlain({ tgt_type: 'minion', name: 'x', value: secret, is_secret: true })],
     ['PUT', '/pillars/absent', fromPlain({ value: secret })],
   ];
-  for (const [method, where, body] of wrong) {
-    const answer = await api.send(method, where, body);
-    assert.ok(answer.status >= 400 && answer.status < 500, `${method} ${where}: ${answer.status}`);
-    assert.deepEqual(findTraces(where, Buffer.from(JSON.stringify(answer.value, bigintAsText)), SECRETS), []);
+  for (const [method, route, body] of invalidRequests) {
+    const response = await api.send(method, route, body);
+    assert.ok(response.status >= 400 && response.status < 500, `${method} ${route}: ${response.status}`);
+    assert.deepEqual(
+      findTraces(route, Buffer.from(JSON.stringify(response.value, stringifyBigint)), SECRETS),
+      [],
+    );
   }
   const broken = await fetch(new URL('/pillars', stack.api.url), {
     method: 'POST',
@@ -150,14 +161,14 @@ async function searchRedis({ stack }: TestStack): Promise<string[]> {
 
 /** Reads a key according to its type, because DUMP compresses values and would hide their contents. */
 async function readKey(admin: Redis, key: string): Promise<Buffer> {
-  const read: Readonly<Record<string, () => Promise<unknown>>> = {
+  const readers: Readonly<Record<string, () => Promise<unknown>>> = {
     string: () => admin.get(key),
     list: () => admin.lrange(key, 0, -1),
     stream: () => admin.xrange(key, '-', '+'),
     hash: () => admin.hgetall(key),
   };
   const type = await admin.type(key);
-  const found = read[type];
-  assert.ok(found !== undefined || type === 'none', `${key} has the unexpected type ${type}`);
-  return Buffer.from(JSON.stringify((await found?.()) ?? null));
+  const reader = readers[type];
+  assert.ok(reader !== undefined || type === 'none', `${key} has the unexpected type ${type}`);
+  return Buffer.from(JSON.stringify((await reader?.()) ?? null));
 }

@@ -47,19 +47,19 @@ describe('a single-host installation', () => {
   });
 
   test('restarts a component that exits on its own, but not one that was asked to stop', async () => {
-    const said: string[] = [];
+    const messages: string[] = [];
     const stopped = new AbortController();
     const { kms } = stack.stack;
-    const watching = keepRunning('crypto-kms', kms, (text) => said.push(text), stopped.signal);
+    const watching = keepRunning('crypto-kms', kms, (text) => messages.push(text), stopped.signal);
     process.kill(kms.pid, 'SIGKILL');
-    await waitFor('it to run again', () => said.some((text) => text.endsWith('is running again')), {
+    await waitFor('it to run again', () => messages.some((text) => text.endsWith('is running again')), {
       limitMs: 30_000,
     });
-    assert.match(said[0] ?? '', /SIGKILL.*crypto-kms\.log/u);
+    assert.match(messages[0] ?? '', /SIGKILL.*crypto-kms\.log/u);
     assert.equal((await fetch(`${kms.url}/healthz`)).status, 200);
-    const before = said.length;
+    const before = messages.length;
     await kms.restart();
-    assert.equal(said.length, before);
+    assert.equal(messages.length, before);
     stopped.abort();
     await kms.kill('SIGKILL');
     await kms.restart();

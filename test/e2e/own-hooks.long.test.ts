@@ -13,14 +13,14 @@ const LIMIT = { limitMs: 60_000 };
 const BACKLOG = 100;
 
 describe('hooks for real key and audit events', () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let world: TestStack;
   let webhook: Awaited<ReturnType<typeof startWebhook>>;
-  let out: string;
+  let outputFile: string;
   before(async () => {
-    const dir = owned.use(await tempDir('own-hooks')).path;
-    out = path.join(dir, 'out');
-    webhook = owned.use(await startWebhook());
+    const dir = resources.use(await tempDir('own-hooks')).path;
+    outputFile = path.join(dir, 'out');
+    webhook = resources.use(await startWebhook());
     const auditWebhookFile = await writeKubeconfig(dir, { server: webhook.url });
     // Install the hooks before startup, because an alert that no hook saw is not repeated for two minutes.
     const hooksDir = path.join(dir, 'hooks.d');
@@ -29,7 +29,7 @@ describe('hooks for real key and audit events', () => {
     for (const event of ['key-changed', 'audit-alert']) {
       const file = path.join(hooksDir, event, '20-tell');
       await mkdir(path.dirname(file), { recursive: true });
-      await writeFile(file, `${script} >> ${out}\n`);
+      await writeFile(file, `${script} >> ${outputFile}\n`);
       await chmod(file, 0o755);
     }
     const env = async ({ name }: { name: string }): Promise<Record<string, string>> => {
@@ -42,31 +42,32 @@ describe('hooks for real key and audit events', () => {
         AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '50',
       };
     };
-    world = owned.use(await stackForTests({ env, auditWebhookFile }));
+    world = resources.use(await stackForTests({ env, auditWebhookFile }));
   });
-  after(() => owned.disposeAsync());
-  const ran = async () => (await readFile(out, 'utf8').catch(() => '')).split('\n').slice(0, -1);
-  const untilRan = (pattern: RegExp) =>
-    waitFor(String(pattern), async () => (await ran()).find((line) => pattern.test(line)), LIMIT);
+  after(() => resources.disposeAsync());
+  const readHookRuns = async () =>
+    (await readFile(outputFile, 'utf8').catch(() => '')).split('\n').slice(0, -1);
+  const waitForHookRun = (pattern: RegExp) =>
+    waitFor(String(pattern), async () => (await readHookRuns()).find((line) => pattern.test(line)), LIMIT);
 
   test('a key that is rotated manually and becomes active', async () => {
     await world.api.call('POST', '/keys/pillars/rotate');
-    await untilRan(/^colonnade\.key\.rotated\.v1 \/keys\/pillars \{.*"version":2\}/u);
-    await untilRan(/^colonnade\.key\.activated\.v1 \/keys\/pillars \{.*"version":2\}/u);
-    await untilRan(/^colonnade\.key\.retired\.v1 \/keys\/pillars \{.*"version":1\}/u);
+    await waitForHookRun(/^colonnade\.key\.rotated\.v1 \/keys\/pillars \{.*"version":2\}/u);
+    await waitForHookRun(/^colonnade\.key\.activated\.v1 \/keys\/pillars \{.*"version":2\}/u);
+    await waitForHookRun(/^colonnade\.key\.retired\.v1 \/keys\/pillars \{.*"version":1\}/u);
   });
 
   test('a key that is rotated by age', async () => {
-    await untilRan(/^colonnade\.key\.rotated\.v1 \/keys\/identity /u);
+    await waitForHookRun(/^colonnade\.key\.rotated\.v1 \/keys\/identity /u);
   });
 
   test('an audit webhook that accepts nothing until its backlog is near the limit', async () => {
     await webhook.stop();
     for (let i = 0; i < BACKLOG; i += 1)
       await world.api.call('POST', '/collections', fromPlain({ id: `c${i}`, name: `c${i}` }));
-    await untilRan(/^colonnade\.audit\.alert\.v1 \/audit\/webhook \{"alert":"backend_failing"/u);
-    await untilRan(/^colonnade\.audit\.alert\.v1 \/audit\/webhook \{"alert":"backlog".*"percent":\d+/u);
-    const alerts = (await ran()).filter((line) => line.includes('"alert":"backlog"'));
+    await waitForHookRun(/^colonnade\.audit\.alert\.v1 \/audit\/webhook \{"alert":"backend_failing"/u);
+    await waitForHookRun(/^colonnade\.audit\.alert\.v1 \/audit\/webhook \{"alert":"backlog".*"percent":\d+/u);
+    const alerts = (await readHookRuns()).filter((line) => line.includes('"alert":"backlog"'));
     assert.equal(alerts.length, 1);
   });
 });

@@ -19,7 +19,7 @@ const SSHD = {
 let world: TestStack;
 const put = (name: string, value: unknown, isSecret = false) =>
   writeEstate(world.api).pillar(ROOT, name, fromPlain(value), isSecret);
-async function ask<T = Explained>(method: 'GET' | 'POST', url: string, body?: object): Promise<T> {
+async function callApi<T = Explained>(method: 'GET' | 'POST', url: string, body?: object): Promise<T> {
   return toPlain((await world.api.call(method, url, body && fromPlain(body))).value ?? null) as T;
 }
 
@@ -35,15 +35,15 @@ after(() => world[Symbol.asyncDispose]());
 
 test('explain shows current, past and previewed policies', async () => {
   const url = '/explain?master=live&minion_id=web-1';
-  const earlier = await ask('GET', url);
+  const earlier = await callApi('GET', url);
   assert.match(earlier.policies?.order[1]?.error ?? '', /names the directive strict/);
   const value = { technique: 'sshd/1', priority: 0 };
   const changes = [{ op: 'set', ...ROOT, name: 'directive/strict', value }];
-  const preview = await ask('POST', '/explain/preview', { master: 'live', minion_id: 'web-1', changes });
+  const preview = await callApi('POST', '/explain/preview', { master: 'live', minion_id: 'web-1', changes });
   assert.equal(preview.policies?.order[0]?.discarded[0]?.directive, 'open');
   await put('directive/strict', value);
-  assert.deepEqual((await ask('GET', url)).policies, preview.policies);
-  assert.deepEqual((await ask('GET', `${url}&at=${earlier.clock}`)).policies, earlier.policies);
+  assert.deepEqual((await callApi('GET', url)).policies, preview.policies);
+  assert.deepEqual((await callApi('GET', `${url}&at=${earlier.clock}`)).policies, earlier.policies);
 });
 
 test('a refused write names the invalid field', async () => {
@@ -51,23 +51,23 @@ test('a refused write names the invalid field', async () => {
   await assert.rejects(put('rule/hidden', { directives: [] }, true), /cannot be a secret/);
   await assert.rejects(put('colonnade_policies', []), /reserved/);
   await assert.rejects(put('technique/t/1', { ...SSHD, parameters: { type: 'no' } }), /schema/);
-  const wrong = { technique: 'sshd/1', parameters: { port: 'ssh' } };
-  await assert.rejects(put('directive/wrong', wrong), /port must be integer/);
+  const invalidDirective = { technique: 'sshd/1', parameters: { port: 'ssh' } };
+  await assert.rejects(put('directive/wrong', invalidDirective), /port must be integer/);
   const { pid } = await put('directive/right', { technique: 'sshd/1' });
-  await assert.rejects(writeEstate(world.api).update(pid, wrong), /port must be integer/);
+  await assert.rejects(writeEstate(world.api).update(pid, invalidDirective), /port must be integer/);
   const load = (name: string, value: unknown) =>
     world.api.call('POST', '/import?format=json', fromPlain({ kind: 'pillar', ...ROOT, name, value }), {
       'content-type': 'application/x-ndjson',
     });
-  await assert.rejects(load('directive/wrong', wrong), /port must be integer/);
+  await assert.rejects(load('directive/wrong', invalidDirective), /port must be integer/);
   // Simulate an export made before these names were reserved.
   await load('rule/firewall', { port: 22 });
-  const { policies } = await ask('GET', '/explain?master=live&minion_id=web-1');
+  const { policies } = await callApi('GET', '/explain?master=live&minion_id=web-1');
   assert.equal(policies?.ignored[0]?.name, 'rule/firewall');
 });
 
 test('an editor can write rules, but not techniques', async () => {
-  const { token } = await ask<{ token: string }>('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
+  const { token } = await callApi<{ token: string }>('POST', '/tokens', { sub: 'editor', roles: ['editor'] });
   const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
   await pillar(ROOT, 'rule/empty', { directives: [] });
   await assert.rejects(pillar(ROOT, 'technique/own/1', SSHD), { code: 'forbidden' });
@@ -75,7 +75,7 @@ test('an editor can write rules, but not techniques', async () => {
 
 test('a token with a name prefix can write only the rules with that prefix', async () => {
   const scoped_roles = [{ role: 'editor', name_prefixes: ['rule/web-'] }];
-  const { token } = await ask<{ token: string }>('POST', '/tokens', { sub: 'web', scoped_roles });
+  const { token } = await callApi<{ token: string }>('POST', '/tokens', { sub: 'web', scoped_roles });
   const { pillar } = writeEstate(createApiClient(world.stack.api.url, token));
   await pillar(ROOT, 'rule/web-shop', { directives: [] });
   await assert.rejects(pillar(ROOT, 'rule/db-shop', { directives: [] }), { code: 'forbidden' });
@@ -85,7 +85,7 @@ test('a token with a name prefix can write only the rules with that prefix', asy
 test('a master with serve: generation gets only what the hooks accepted', async () => {
   const estate = writeEstate(world.api);
   const bridge = world.bridge(await world.addMaster('held'));
-  const served = async (minionId = 'web-1', pillarenv = 'auto') => {
+  const fetchServed = async (minionId = 'web-1', pillarenv = 'auto') => {
     const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 20_000 });
     return reply.ok ? orderedText(reply.pillar) : reply.error.code;
   };
@@ -93,14 +93,19 @@ test('a master with serve: generation gets only what the hooks accepted', async 
     const etag = (await world.api.call('GET', url)).headers.get('etag') ?? '';
     await world.api.call(method, url + action, fromPlain(body), { 'if-match': etag });
   };
-  const setMaster = (more: object) =>
-    change('PUT', '/masters/held', '', { envs: [], on_unknown_minion: 'register', ...more });
-  const generation = (wanted: RegExp) =>
-    waitFor(`a generation like ${wanted}`, async () => {
-      const found = (await ask('GET', '/explain?master=held&minion_id=web-1')).generation;
-      return wanted.test(JSON.stringify(found)) && found !== undefined && 'id' in found && found.id;
+  const setMaster = (overrides: object) =>
+    change('PUT', '/masters/held', '', { envs: [], on_unknown_minion: 'register', ...overrides });
+  const waitForGeneration = (pattern: RegExp) =>
+    waitFor(`a generation like ${pattern}`, async () => {
+      const generation = (await callApi('GET', '/explain?master=held&minion_id=web-1')).generation;
+      return (
+        pattern.test(JSON.stringify(generation)) &&
+        generation !== undefined &&
+        'id' in generation &&
+        generation.id
+      );
     });
-  const own = { tgt_type: 'minion', master: 'held', minion_id: 'web-1' };
+  const minionTarget = { tgt_type: 'minion', master: 'held', minion_id: 'web-1' };
   await estate.collection('web');
   await estate.minion('held', 'web-1', ['web']);
   await setMaster({ serve: 'generation' });
@@ -108,10 +113,10 @@ test('a master with serve: generation gets only what the hooks accepted', async 
   await setMaster({});
   await put('colonnade_merge', { db: 'deep' });
   await put('db', { host: 'db-1' });
-  const secret = await estate.pillar(own, 'db', { user: 'app', password: 'first' }, true);
+  const secret = await estate.pillar(minionTarget, 'db', { user: 'app', password: 'first' }, true);
   const motd = await put('motd', 'good');
-  const first = await generation(/"waiting":\[\]/);
-  const accepted = await served();
+  const first = await waitForGeneration(/"waiting":\[\]/);
+  const accepted = await fetchServed();
   assert.match(accepted, /base\/strict.*"db":{"host":"db-1","user":"app","password":"first"},"motd":"good"/);
 
   const hook = '#!/bin/sh\n! grep -q forbidden "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"\n';
@@ -120,38 +125,38 @@ test('a master with serve: generation gets only what the hooks accepted', async 
   });
   await estate.update(motd.pid, 'forbidden');
   await change('POST', `/pillars/${secret.pid}`, '/replace', { value: { password: 'second' } });
-  assert.equal(await generation(/"waiting":\["db","motd"\],"reason":".*20-check/), first);
-  assert.equal(await served(), accepted);
+  assert.equal(await waitForGeneration(/"waiting":\["db","motd"\],"reason":".*20-check/), first);
+  assert.equal(await fetchServed(), accepted);
   await estate.collection('later');
   await change('PUT', '/masters/held/minions/web-1', '', { collections: ['web', 'later'] });
-  const collections = async () => {
+  const fetchCollections = async () => {
     const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'auto', ttlMs: 20_000 });
     return reply.ok && reply.collections;
   };
-  assert.deepEqual(await collections(), ['web']);
-  assert.equal(await served('web-1', 'base'), 'forbidden');
-  assert.equal(await served('newcomer'), 'forbidden');
+  assert.deepEqual(await fetchCollections(), ['web']);
+  assert.equal(await fetchServed('web-1', 'base'), 'forbidden');
+  assert.equal(await fetchServed('newcomer'), 'forbidden');
 
-  await ask('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} });
+  await callApi('POST', '/tasks/templates', { id: 'deploy', name: 'Deploy', schema: {} });
   const minions = [{ master: 'held', minion_id: 'web-1' }];
-  const task = await ask<{ id: string }>('POST', '/tasks', {
+  const task = await callApi<{ id: string }>('POST', '/tasks', {
     tpl_id: 'deploy',
     minions,
     pillars: [{ name: 'tag', value: 'v2' }],
   });
-  assert.equal(await served('web-1', `task:${task.id}`), '{"tag":"v2"}');
-  assert.match(await served('web-1', `auto,task:${task.id}`), /"motd":"good".*"tag":"v2"/);
+  assert.equal(await fetchServed('web-1', `task:${task.id}`), '{"tag":"v2"}');
+  assert.match(await fetchServed('web-1', `auto,task:${task.id}`), /"motd":"good".*"tag":"v2"/);
 
   await estate.update(motd.pid, 'better');
-  assert.notEqual(await generation(/"waiting":\[\]/), first);
-  assert.match(await served(), /"password":"second"},"motd":"better"/);
-  assert.deepEqual(await collections(), ['later', 'web']);
-  assert.doesNotMatch(await served(), /colonnade:collections/);
+  assert.notEqual(await waitForGeneration(/"waiting":\[\]/), first);
+  assert.match(await fetchServed(), /"password":"second"},"motd":"better"/);
+  assert.deepEqual(await fetchCollections(), ['later', 'web']);
+  assert.doesNotMatch(await fetchServed(), /colonnade:collections/);
   assert.match(await (await world.api.stream('GET', '/export')).text(), /serve"?: ?"?generation/);
 
   await estate.update(motd.pid, 'forbidden');
   await world.stack.hooks.kill('SIGKILL');
-  assert.equal(await served(), 'unavailable');
+  assert.equal(await fetchServed(), 'unavailable');
   await setMaster({ serve: 'live' });
-  assert.match(await served(), /"motd":"forbidden"/);
+  assert.match(await fetchServed(), /"motd":"forbidden"/);
 });

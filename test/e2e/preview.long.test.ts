@@ -38,7 +38,7 @@ describe('a preview matches the result of saving the same changes', () => {
   test('set, changed, deleted, secret and moved to another collection', async () => {
     const root = { tgt_type: 'root' };
     const web = { tgt_type: 'collection', collection_id: 'web' };
-    const own = { tgt_type: 'minion', ...MINION };
+    const minionTarget = { tgt_type: 'minion', ...MINION };
     const motd = await send('POST', '/pillars', { ...root, name: 'motd', value: 'old' });
     const gone = await send('POST', '/pillars', { ...root, name: 'gone', value: 1 });
     await send('POST', '/pillars', { ...root, name: 'password', value: 'p', is_secret: true });
@@ -48,11 +48,11 @@ describe('a preview matches the result of saving the same changes', () => {
       { op: 'set', ...root, name: 'motd', value: { text: 'new', level: 7 } },
       { op: 'delete', ...root, name: 'gone' },
       { op: 'set', ...web, name: 'password', value: SECRET, is_secret: true },
-      { op: 'set', ...own, name: 'level', value: 2 },
+      { op: 'set', ...minionTarget, name: 'level', value: 2 },
     ];
-    const seen = await preview({ changes, collections: ['web'] });
-    assert.ok(!JSON.stringify(seen).includes('horse'));
-    assert.deepEqual(seen.keys.find(({ name }) => name === 'motd')?.winner.pid, motd.pid);
+    const previewed = await preview({ changes, collections: ['web'] });
+    assert.ok(!JSON.stringify(previewed).includes('horse'));
+    assert.deepEqual(previewed.keys.find(({ name }) => name === 'motd')?.winner.pid, motd.pid);
     assert.deepEqual(comparableKeys(await explain()), before, 'nothing was saved');
 
     const write = writeEstate(stack.api);
@@ -62,10 +62,10 @@ describe('a preview matches the result of saving the same changes', () => {
     await stack.api.call('DELETE', `/pillars/${gone.pid}`, undefined, { 'if-match': String(gone.etag) });
     for (const { op: _, ...body } of changes.slice(2)) await send('POST', '/pillars', body);
     await write.minion('m1', 'web', ['web']);
-    const done = await explain();
-    assert.deepEqual(comparableKeys(seen), comparableKeys(done));
+    const actual = await explain();
+    assert.deepEqual(comparableKeys(previewed), comparableKeys(actual));
     assert.deepEqual(
-      done.keys.map(({ name, value: shown }) => [name, shown]),
+      actual.keys.map(({ name, value: shownValue }) => [name, shownValue]),
       [
         ['level', 2],
         ['motd', { text: 'new', level: 7 }],

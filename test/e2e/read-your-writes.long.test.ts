@@ -11,7 +11,7 @@ const root = { tgt_type: 'root' };
 describe('a merge that starts after a write was acknowledged returns that write, on every merger', () => {
   let stack: TestStack;
   let bridge: BridgeClient;
-  let stale = 0;
+  let staleCount = 0;
 
   before(async () => {
     stack = await stackForTests({ mergers: 2 });
@@ -19,16 +19,16 @@ describe('a merge that starts after a write was acknowledged returns that write,
   });
   after(async () => stack[Symbol.asyncDispose]());
 
-  async function merged(minionId: string): Promise<{ [name: string]: Value }> {
+  async function fetchMerged(minionId: string): Promise<{ [name: string]: Value }> {
     const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 5000 });
     assert.ok(reply.ok, JSON.stringify(reply.ok ? '' : reply.error));
     return reply.pillar as { [name: string]: Value };
   }
 
   /** Each request goes to whichever merger is free, so several concurrent requests reach both. */
-  async function everyMerger(isFresh: (pillar: { [name: string]: Value }) => boolean): Promise<void> {
-    const pillars = await Promise.all([merged('web'), merged('web'), merged('web')]);
-    stale += pillars.filter((pillar) => !isFresh(pillar)).length;
+  async function checkEveryMerger(isFresh: (pillar: { [name: string]: Value }) => boolean): Promise<void> {
+    const pillars = await Promise.all([fetchMerged('web'), fetchMerged('web'), fetchMerged('web')]);
+    staleCount += pillars.filter((pillar) => !isFresh(pillar)).length;
   }
 
   test(`${PAIRS} writes of all kinds, each followed by merges`, async () => {
@@ -48,38 +48,40 @@ describe('a merge that starts after a write was acknowledged returns that write,
       if (step < 6) {
         const value = BigInt(i);
         await write.update(counter.pid, value);
-        await everyMerger((p) => p.counter === value);
+        await checkEveryMerger((pillar) => pillar.counter === value);
       } else if (step === 6) {
         member = collections[Math.floor(i / 10) % collections.length] as string;
         await write.minion('m1', 'web', [member]);
-        await everyMerger((p) => p.from === member);
+        await checkEveryMerger((pillar) => pillar.from === member);
       } else if (step === 7) {
         const moved = member;
-        const target = collections.find((c) => c !== moved && parents.get(c) === null) as string;
+        const target = collections.find(
+          (candidate) => candidate !== moved && parents.get(candidate) === null,
+        ) as string;
         parents.set(moved, target);
         await write.moveCollection(moved, target);
-        await everyMerger((p) => p[`only_${target}`] === true);
+        await checkEveryMerger((pillar) => pillar[`only_${target}`] === true);
         await write.moveCollection(moved, null);
         parents.set(moved, null);
-        await everyMerger((p) => p[`only_${target}`] === undefined);
+        await checkEveryMerger((pillar) => pillar[`only_${target}`] === undefined);
       } else if (step === 8) {
-        const made = await write.pillar(
+        const createdPillar = await write.pillar(
           { tgt_type: 'minion', master: 'm1', minion_id: 'web' },
           'own',
           { n: BigInt(i) },
           true,
         );
-        await everyMerger((p) => valuesEqual(p.own ?? null, { n: BigInt(i) }));
-        await write.remove(made.pid);
+        await checkEveryMerger((pillar) => valuesEqual(pillar.own ?? null, { n: BigInt(i) }));
+        await write.remove(createdPillar.pid);
       } else {
-        await everyMerger((p) => p.own === undefined);
+        await checkEveryMerger((pillar) => pillar.own === undefined);
       }
     }
-    assert.equal(stale, 0);
+    assert.equal(staleCount, 0);
     for (const merger of stack.stack.mergers) {
       const metrics = await (await fetch(`${merger.url}/metrics`)).text();
-      const answered = /^colonnade_merger_requests_total\{[^}]*"ok"[^}]*\} (\d+)/mu.exec(metrics);
-      assert.ok(Number(answered?.[1]) > PAIRS / 2, `one merger answered only ${answered?.[1]}`);
+      const okCountMatch = /^colonnade_merger_requests_total\{[^}]*"ok"[^}]*\} (\d+)/mu.exec(metrics);
+      assert.ok(Number(okCountMatch?.[1]) > PAIRS / 2, `one merger answered only ${okCountMatch?.[1]}`);
     }
   });
 });

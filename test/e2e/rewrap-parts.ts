@@ -9,15 +9,15 @@ import { rewrapAll } from '../../services/pillar-api/src/secrets/rewrap/run.ts';
 export const [OLD_KID, NEW_KID] = ['pillars-v1', 'pillars-v2'] as const;
 
 /** Returns the keys of a KMS that encrypts with the new version. With `all`, the old version can still decrypt. */
-export function rewrapKeys(hex: readonly string[], known: 'all' | 'new' = 'all'): Keys {
+export function rewrapKeys(hex: readonly string[], knownVersions: 'all' | 'new' = 'all'): Keys {
   const keks = [OLD_KID, NEW_KID].map(
     (kid, i): Kek => ({ kid, key: createSecretKey(Buffer.from(hex[i] ?? '', 'hex')) }),
   );
   const [, active] = keks;
-  const opening = known === 'all' ? keks : keks.slice(1);
+  const decryptionKeks = knownVersions === 'all' ? keks : keks.slice(1);
   return {
     active: () => active as Kek,
-    find: (kid) => opening.find((kek) => kek.kid === kid),
+    find: (kid) => decryptionKeks.find((kek) => kek.kid === kid),
     prepare: async () => {},
   };
 }
@@ -43,12 +43,12 @@ export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<vo
     kms: {
       rewrap: async ({ items }) => ({
         items: items.map(({ context, ...wrapping }) =>
-          answer(() => rewrapDek(keys, aadOf(context), wrapping)),
+          toItemResult(() => rewrapDek(keys, aadOf(context), wrapping)),
         ),
       }),
       check: async ({ items }) => ({
         items: items.map(({ context, enc }) =>
-          answer(() => {
+          toItemResult(() => {
             openValue(keys, aadOf(context), enc);
             return {};
           }),
@@ -63,11 +63,11 @@ export async function rewrapAndClose(store: EstateStore, keys: Keys): Promise<vo
   await store.closeKids([OLD_KID]);
 }
 
-function answer<R>(work: () => R) {
+function toItemResult<R>(work: () => R) {
   try {
     return { ok: true as const, result: work() };
-  } catch (thrown) {
-    const { code, message } = toColonnadeError(thrown);
+  } catch (error) {
+    const { code, message } = toColonnadeError(error);
     return { ok: false as const, error: { code, message } };
   }
 }

@@ -21,64 +21,67 @@ import { NEW_KID, OLD_KID, rewrapAndClose, rewrapKeys } from './rewrap-parts.ts'
 const program = fileURLToPath(new URL('./fixtures/rewrap-act.ts', import.meta.url));
 /** Enough pillars for more than one step of the rewrap, some of them with history. */
 const PILLARS = 130;
-const WITH_PAST = 40;
-const FEWEST = 6;
+const PILLARS_WITH_HISTORY = 40;
+const MIN_COMMITS = 6;
 
 const HEX = [randomBytes(32).toString('hex'), randomBytes(32).toString('hex')];
 const KEYS = rewrapKeys(HEX);
-const BEFORE: Keys = { ...KEYS, active: () => KEYS.find(OLD_KID) ?? assert.fail() };
-const aadOf = (name: string) => pillarAad({ ...rootTarget, name });
-const seal = (name: string, text: string) => encodeTree(zEnc, sealValue(BEFORE, aadOf(name), text));
+const OLD_KEYS: Keys = { ...KEYS, active: () => KEYS.find(OLD_KID) ?? assert.fail() };
+const buildAad = (name: string) => pillarAad({ ...rootTarget, name });
+const seal = (name: string, text: string) => encodeTree(zEnc, sealValue(OLD_KEYS, buildAad(name), text));
 
 async function fill(store: EstateStore): Promise<void> {
   const names = Array.from({ length: PILLARS }, (_, i) => `s${i}`);
-  const made = names.map((name) => {
+  const creates = names.map((name) => {
     const record = { pid: name, ...rootTarget, name, value: seal(name, `first of ${name}`), isSecret: true };
     return { kind: 'pillar.create' as const, record };
   });
-  await store.write({ mutations: made, events: [], by: 'ann', atMs: 1 });
-  const updated = names.slice(0, WITH_PAST).map((pid) => {
+  await store.write({ mutations: creates, events: [], by: 'ann', atMs: 1 });
+  const updates = names.slice(0, PILLARS_WITH_HISTORY).map((pid) => {
     const value = seal(pid, `second of ${pid}`);
     return { kind: 'pillar.update' as const, pid, value, isSecret: true, expectTick: undefined };
   });
-  await store.write({ mutations: updated, events: [], by: 'ann', atMs: 2 });
+  await store.write({ mutations: updates, events: [], by: 'ann', atMs: 2 });
 }
 
 /** Reads the secrets as a merge would. Every one must decrypt, regardless of concurrent work. */
 async function mergeOnce(reader: EstateReader, keys: Keys): Promise<{ name: string; tick: number }[]> {
-  const none = { since: undefined, collections: false, masters: [], minions: [] };
-  const { scopes } = await reader.snapshot({ ...none, scopes: [rootTarget.pillarenv] });
+  const emptyQuery = { since: undefined, collections: false, masters: [], minions: [] };
+  const { scopes } = await reader.snapshot({ ...emptyQuery, scopes: [rootTarget.pillarenv] });
   const rows = scopes.get(rootTarget.pillarenv) ?? [];
   assert.equal(rows.length, PILLARS);
   return rows.map(({ name, value, tick }) => {
-    const which = Number(name.slice(1)) < WITH_PAST ? 'second' : 'first';
-    assert.equal(openValue(keys, aadOf(name), value), `${which} of ${name}`);
+    const expectedVersion = Number(name.slice(1)) < PILLARS_WITH_HISTORY ? 'second' : 'first';
+    assert.equal(openValue(keys, buildAad(name), value), `${expectedVersion} of ${name}`);
     return { name, tick };
   });
 }
 
-async function pastOf(store: EstateStore, keys: Keys): Promise<Value[]> {
-  const opened: Value[] = [];
-  for (let i = 0; i < WITH_PAST; i++)
+async function decryptHistory(store: EstateStore, keys: Keys): Promise<Value[]> {
+  const plaintexts: Value[] = [];
+  for (let i = 0; i < PILLARS_WITH_HISTORY; i++)
     for (const { value, name } of await store.listVersions(`s${i}`))
-      opened.push(openValue(keys, aadOf(name), value as Value));
-  return opened;
+      plaintexts.push(openValue(keys, buildAad(name), value as Value));
+  return plaintexts;
 }
 
 test('after pillar-api is killed with -9 at any commit of a rewrap, every secret decrypts and the rewrap can finish', async () => {
   await using dir = await tempDir('rewrap-steps');
-  const given = path.join(dir.path, 'given');
-  await mkdir(given);
+  const templateDir = path.join(dir.path, 'given');
+  await mkdir(templateDir);
   {
-    await using store = await openSqliteStore({ path: path.join(given, 'estate.sqlite') });
+    await using store = await openSqliteStore({ path: path.join(templateDir, 'estate.sqlite') });
     await fill(store);
   }
   const orderFile = path.join(dir.path, 'order');
-  const past = Array.from({ length: WITH_PAST }, (_, i) => [`first of s${i}`, `second of s${i}`]).flat();
+  const expectedHistory = Array.from({ length: PILLARS_WITH_HISTORY }, (_, i) => [
+    `first of s${i}`,
+    `second of s${i}`,
+  ]).flat();
 
   async function dieAt(step: number, when: DeathOrder['when']): Promise<boolean> {
     const folder = path.join(dir.path, `${when}-${step}`);
-    await cp(given, folder, { recursive: true });
+    await cp(templateDir, folder, { recursive: true });
     const file = path.join(folder, 'estate.sqlite');
     await using merger = await openSqliteReader({ path: file });
     const ticks = await mergeOnce(merger, KEYS);
@@ -96,11 +99,11 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
 
     await using store = await openSqliteStore({ path: file });
     assert.deepEqual(await mergeOnce(merger, KEYS), ticks, `${when} ${step}: no pillar has changed`);
-    assert.deepEqual(await pastOf(store, KEYS), past);
+    assert.deepEqual(await decryptHistory(store, KEYS), expectedHistory);
     await rewrapAndClose(store, KEYS);
-    const only = rewrapKeys(HEX, 'new');
-    assert.deepEqual(await mergeOnce(merger, only), ticks);
-    assert.deepEqual(await pastOf(store, only), past);
+    const newKeyOnly = rewrapKeys(HEX, 'new');
+    assert.deepEqual(await mergeOnce(merger, newKeyOnly), ticks);
+    assert.deepEqual(await decryptHistory(store, newKeyOnly), expectedHistory);
     assert.deepEqual([...(await store.countKeyUse()).keys()], [NEW_KID]);
     assert.deepEqual(await store.readClosedKids(), [OLD_KID]);
     assert.deepEqual(await store.readOutbox(10), []);
@@ -108,5 +111,5 @@ test('after pillar-api is killed with -9 at any commit of a rewrap, every secret
   }
 
   const commits = await killAtEachStep(dieAt);
-  assert.ok(commits >= FEWEST, `${commits} commits`);
+  assert.ok(commits >= MIN_COMMITS, `${commits} commits`);
 });

@@ -5,35 +5,35 @@ import type { BridgeClient } from '@colonnade/embedded';
 import { fromPlain, toPlain } from '@colonnade/value';
 import { stackForTests, type TestStack, writeEstate } from '../support/stack.ts';
 
-const fileOf = (path: string) => new URL(`../../${path}`, import.meta.url);
-const textOf = (path: string) => readFileSync(fileOf(path), 'utf8');
+const resolveRepoFile = (path: string) => new URL(`../../${path}`, import.meta.url);
+const readRepoFile = (path: string) => readFileSync(resolveRepoFile(path), 'utf8');
 const SECRET = 'correct horse battery staple';
 
 describe('docs/salt/salt-box.md', () => {
-  const page = textOf('docs/salt/salt-box.md').replaceAll(/^ *```.*?^ *```$/gmsu, '');
-  /** Returns the code spans that match `form`. */
-  const named = (form: RegExp) =>
-    [...page.matchAll(/`([^`]+)`/gu)].flatMap(([, text = '']) => form.exec(text) ?? []);
+  const page = readRepoFile('docs/salt/salt-box.md').replaceAll(/^ *```.*?^ *```$/gmsu, '');
+  /** Returns the code spans that match `pattern`. */
+  const findCodeSpans = (pattern: RegExp) =>
+    [...page.matchAll(/`([^`]+)`/gu)].flatMap(([, text = '']) => pattern.exec(text) ?? []);
 
   test('names only routes and commands that exist', () => {
-    const { paths } = JSON.parse(textOf('services/pillar-api/openapi.generated.json')) as {
+    const { paths } = JSON.parse(readRepoFile('services/pillar-api/openapi.generated.json')) as {
       paths: Record<string, Record<string, unknown>>;
     };
     const routes = new Set(
-      Object.entries(paths).flatMap(([path, of]) =>
-        Object.keys(of).map((method) => `${method.toUpperCase()} ${path}`),
+      Object.entries(paths).flatMap(([path, methods]) =>
+        Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
       ),
     );
-    const told = named(/^(?:GET|POST|PUT|PATCH|DELETE) \/\S*$/u).map((text) =>
+    const documentedRoutes = findCodeSpans(/^(?:GET|POST|PUT|PATCH|DELETE) \/\S*$/u).map((text) =>
       text.replaceAll(/:(\w+)/gu, '{$1}'),
     );
-    assert.ok(told.length > 12);
+    assert.ok(documentedRoutes.length > 12);
     assert.deepEqual(
-      told.filter((one) => !routes.has(one)),
+      documentedRoutes.filter((route) => !routes.has(route)),
       [],
     );
-    const commands = textOf('docs/reference/cli.md');
-    const unknown = named(/^colonnade .*$/u).filter(
+    const commands = readRepoFile('docs/reference/cli.md');
+    const unknown = findCodeSpans(/^colonnade .*$/u).filter(
       (text) => !new RegExp(`\\| \`${text}[\` ]`, 'u').test(commands),
     );
     assert.deepEqual(unknown, []);
@@ -46,25 +46,25 @@ describe('requests from a Salt.Box client', () => {
   const sub = 'bootstrap-admin';
 
   const send = async (method: string, url: string, body?: unknown, headers?: Record<string, string>) => {
-    const answer = await stack.api.send(
+    const response = await stack.api.send(
       method,
       url,
       body === undefined ? undefined : fromPlain(body),
       headers,
     );
-    return { status: answer.status, body: toPlain(answer.value ?? null) as Record<string, unknown> };
+    return { status: response.status, body: toPlain(response.value ?? null) as Record<string, unknown> };
   };
   const create = async (body: object) => {
-    const made = await send('POST', '/pillars', {
+    const response = await send('POST', '/pillars', {
       is_secret: false,
       created_by: sub,
       pillarenv: 'anything',
       ...body,
     });
-    assert.equal(made.status, 201, JSON.stringify(made.body));
-    return made.body;
+    assert.equal(response.status, 201, JSON.stringify(response.body));
+    return response.body;
   };
-  const merged = async (pillarenv: string, minionId = 'web') => {
+  const fetchMerged = async (pillarenv: string, minionId = 'web') => {
     const reply = await bridge.ask({ minionId, pillarenv, ttlMs: 5000 });
     return reply.ok ? toPlain(reply.pillar) : reply.error.code;
   };
@@ -81,12 +81,18 @@ describe('requests from a Salt.Box client', () => {
 
   test('pillars: their targets, what a list shows, and what cannot be updated', async () => {
     const root = await create({ tgt_type: 'root', name: 'a', value: 'root' });
-    const own = await create({ tgt_type: 'minion', minion_id: 'web', master: 'm1', name: 'own', value: 1 });
+    const minionPillar = await create({
+      tgt_type: 'minion',
+      minion_id: 'web',
+      master: 'm1',
+      name: 'own',
+      value: 1,
+    });
     const web = await create({ tgt_type: 'collection', tgt_id: 'web', name: 'a', value: 'web' });
     await create({ tgt_type: 'collection', tgt_id: 'eu', name: 'a', value: 'eu' });
     const key = await create({ tgt_type: 'root', name: 'key', value: SECRET, is_secret: true });
     assert.deepEqual(
-      [root, own, web].map(({ pillarenv }) => pillarenv),
+      [root, minionPillar, web].map(({ pillarenv }) => pillarenv),
       ['base', 'minion_id:web;master:m1', `collection:web;user:${sub}`],
     );
     const { body } = await send('POST', '/pillars/list', {});
@@ -109,14 +115,14 @@ describe('requests from a Salt.Box client', () => {
   });
 
   test('master_get_pillar_data: environment order, decrypted secrets, and nothing that belongs to others', async () => {
-    assert.deepEqual(await merged('base'), { a: 'root', key: SECRET, own: 1 });
+    assert.deepEqual(await fetchMerged('base'), { a: 'root', key: SECRET, own: 1 });
     const collection = `collection:web;user:${sub}`;
-    assert.deepEqual(await merged(`base,${collection}`), { a: 'web', key: SECRET, own: 1 });
-    assert.deepEqual(await merged(`${collection},base`), { a: 'root', key: SECRET, own: 1 });
-    assert.deepEqual(await merged(collection), { a: 'web' });
-    assert.deepEqual(await merged(`collection:eu;user:${sub}`), { a: 'eu' });
-    assert.equal(await merged('minion_id:web;master:m1'), 'forbidden');
-    assert.equal(await merged(collection, 'newcomer'), 'forbidden');
+    assert.deepEqual(await fetchMerged(`base,${collection}`), { a: 'web', key: SECRET, own: 1 });
+    assert.deepEqual(await fetchMerged(`${collection},base`), { a: 'root', key: SECRET, own: 1 });
+    assert.deepEqual(await fetchMerged(collection), { a: 'web' });
+    assert.deepEqual(await fetchMerged(`collection:eu;user:${sub}`), { a: 'eu' });
+    assert.equal(await fetchMerged('minion_id:web;master:m1'), 'forbidden');
+    assert.equal(await fetchMerged(collection, 'newcomer'), 'forbidden');
   });
 
   test('tasks: their pillars, what is saved as defaults, and get_for_target', async () => {
@@ -130,30 +136,38 @@ describe('requests from a Salt.Box client', () => {
       { name: 'key', value: SECRET, is_secret: true },
     ];
     const minions = [{ master: 'm1', minion_id: 'web' }];
-    const made = await send('POST', '/tasks', { tpl_id: 'deploy', minions, pillars, save_as_defaults: true });
-    assert.equal(made.status, 201, JSON.stringify(made.body));
+    const response = await send('POST', '/tasks', {
+      tpl_id: 'deploy',
+      minions,
+      pillars,
+      save_as_defaults: true,
+    });
+    assert.equal(response.status, 201, JSON.stringify(response.body));
     const defaults = (await send('GET', '/tasks/template/deploy/with-defaults')).body;
     assert.deepEqual((defaults.schema as typeof schema).properties, {
       ...schema.properties,
       port: { type: 'integer', default: 80 },
     });
     assert.ok(!JSON.stringify(defaults).includes('***') && JSON.stringify(defaults.secrets).includes('key'));
-    const id = String(made.body.id);
-    assert.deepEqual(await merged(`task:${id}`), { key: SECRET, port: 80 });
-    const names = async (query: Record<string, string>) => {
+    const id = String(response.body.id);
+    assert.deepEqual(await fetchMerged(`task:${id}`), { key: SECRET, port: 80 });
+    const listNames = async (query: Record<string, string>) => {
       const { body } = await send('GET', `/pillars/for-target?${new URLSearchParams(query)}`);
       return (body.items as { name: string; pillarenv: string }[])
         .map(({ name, pillarenv }) => `${pillarenv} ${name}`)
         .sort();
     };
-    assert.deepEqual(await names({ tgt_type: 'task', tgt_id: id }), [`task:${id} key`, `task:${id} port`]);
+    assert.deepEqual(await listNames({ tgt_type: 'task', tgt_id: id }), [
+      `task:${id} key`,
+      `task:${id} port`,
+    ]);
     const saved = `task_tpl:deploy;user:${sub}`;
-    assert.deepEqual(await names({ tgt_type: 'task_tpl', tgt_id: 'deploy', user_sub: sub }), [
+    assert.deepEqual(await listNames({ tgt_type: 'task_tpl', tgt_id: 'deploy', user_sub: sub }), [
       `${saved} key`,
       `${saved} port`,
     ]);
-    assert.deepEqual(await names({ tgt_type: 'root', tgt_id: 'root' }), []);
-    assert.deepEqual(await names({ tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' }), [
+    assert.deepEqual(await listNames({ tgt_type: 'root', tgt_id: 'root' }), []);
+    assert.deepEqual(await listNames({ tgt_type: 'root', tgt_id: 'root', pillarenv: 'base' }), [
       'base a',
       'base key',
     ]);

@@ -24,11 +24,11 @@ const testFiles = await Array.fromAsync(
 );
 
 test('every stolen part lists the tests that check what it reaches', () => {
-  const rows = tableRows.filter(([, reaches = '']) => !/^(?:-+|what the attacker gets)$/u.test(reaches));
+  const rows = tableRows.filter(([, impact = '']) => !/^(?:-+|what the attacker gets)$/u.test(impact));
   assert.ok(rows.length > 30, String(rows.length));
-  for (const [what, ...cells] of rows) {
-    assert.equal(cells.length, 3, what);
-    assert.match(cells[2] ?? '', /\.test\.ts`/u, what);
+  for (const [asset, ...cells] of rows) {
+    assert.equal(cells.length, 3, asset);
+    assert.match(cells[2] ?? '', /\.test\.ts`/u, asset);
   }
 });
 

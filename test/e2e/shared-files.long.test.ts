@@ -15,7 +15,7 @@ let west: ApiClient;
 
 const post = async (api: ApiClient, url: string, body: object) =>
   (await api.call('POST', `/shared-files${url}`, fromPlain(body))).value as { id: string; key: string };
-const begin = (name: string, more = {}) =>
+const begin = (name: string, overrides = {}) =>
   post(east, '', {
     source: 'a',
     target: 'b',
@@ -25,14 +25,14 @@ const begin = (name: string, more = {}) =>
     ttl_s: 600,
     signed_at_ms: Date.now(),
     fingerprint: String(Date.now()).padStart(64, '0'),
-    ...more,
+    ...overrides,
   });
-const put = (id: string, index = 0, more = {}) =>
-  east.call('PUT', `/shared-files/${id}/pieces/${index}`, { source: 'a', data: PIECE, ...more });
+const put = (id: string, index = 0, overrides = {}) =>
+  east.call('PUT', `/shared-files/${id}/pieces/${index}`, { source: 'a', data: PIECE, ...overrides });
 const open = (name: string, api = west, target = 'b') =>
   post(api, '/open', { source: 'a', source_master: 'east', target, name });
-async function share(name: string, more = {}) {
-  const upload = await begin(name, more);
+async function share(name: string, overrides = {}) {
+  const upload = await begin(name, overrides);
   await put(upload.id);
   await post(east, `/${upload.id}/finish`, { source: 'a', mac: MAC });
   return upload;
@@ -67,7 +67,7 @@ test('only the master of the target gets a file, and only for the target', async
 test('a file is replaced only by a complete, newer one, which frees its space', async () => {
   const earlier = Date.now();
   for (let version = 0; version < 8; version++) await share('one');
-  const { id: stored } = await open('one');
+  const { id: storedId } = await open('one');
   const { id } = await begin('one');
   await assert.rejects(put(id, 0, { data: PIECE.slice(4) }), /does not match/);
   await assert.rejects(put(id, 1), /does not match/);
@@ -75,7 +75,7 @@ test('a file is replaced only by a complete, newer one, which frees its space', 
   await assert.rejects(post(east, `/${id}/finish`, { source: 'a', mac: MAC }), /truncated/);
   await assert.rejects(begin('one', { signed_at_ms: earlier }), /replayed/);
   await assert.rejects(begin('new', { signed_at_ms: earlier - LIMITS.sharedFileSignatureMs }), /expired/);
-  assert.equal((await open('one')).id, stored);
+  assert.equal((await open('one')).id, storedId);
 });
 
 test('an unchanged file is uploaded again after a rotation, and then outlives the old key', async () => {
@@ -107,9 +107,11 @@ test('across a NATS restart, one file stays and another expires', async () => {
 test('the quota applies to concurrent uploads, and a full stream drops nothing', async () => {
   const size = LIMITS.sharedFileBytes;
   await assert.rejects(begin('huge', { size: size + 1 }), /size: must be/);
-  const tried = await Promise.allSettled(['x', 'y', 'z'].map((name) => begin(name, { size })));
-  const [id = '', ...more] = tried.flatMap((one) => (one.status === 'fulfilled' ? one.value.id : []));
-  assert.deepEqual(more, []);
+  const attempts = await Promise.allSettled(['x', 'y', 'z'].map((name) => begin(name, { size })));
+  const [id = '', ...otherIds] = attempts.flatMap((attempt) =>
+    attempt.status === 'fulfilled' ? attempt.value.id : [],
+  );
+  assert.deepEqual(otherIds, []);
   await assert.rejects(async () => {
     for (let index = 0; index < 8; index++) await put(id, index);
   }, /no space/);

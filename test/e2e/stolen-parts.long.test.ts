@@ -32,17 +32,17 @@ const SECRETS = [
   ['dbs', db, 'secret of db'],
   ['vaults', vault, 'secret of the vault'],
 ] as const;
-type Made = { pid: string; pillarenv: string };
+type CreatedPillar = { pid: string; pillarenv: string };
 const PLAIN = 'a plain message of the day';
 
 /** Checks what docs/reference/compromise.md says about each part of a full installation falling into the wrong hands. */
 describe('an attacker with', () => {
   let stack: TestStack;
   let m1: MasterCredentials;
-  const made = new Map<string, Made>();
-  const owned = new AsyncDisposableStack();
+  const createdPillars = new Map<string, CreatedPillar>();
+  const resources = new AsyncDisposableStack();
   before(async () => {
-    stack = owned.use(await stackForTests());
+    stack = resources.use(await stackForTests());
     m1 = await stack.addMaster('m1');
     await stack.addMaster('m2');
     const write = writeEstate(stack.api);
@@ -50,23 +50,23 @@ describe('an attacker with', () => {
     await write.minion('m1', 'web', []);
     await write.minion('m2', 'db', ['vault']);
     await write.pillar(root, 'motd', PLAIN);
-    for (const [name, place, value] of SECRETS)
-      made.set(name, (await write.pillar(place, name, value, true)) as Made);
+    for (const [name, target, value] of SECRETS)
+      createdPillars.set(name, (await write.pillar(target, name, value, true)) as CreatedPillar);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   const asUser = async (user: BusUser): Promise<Bus> => {
     const { nats, secrets } = stack.stack;
     const nkeySeed = (await readFile(secrets.busNkeyFiles[user], 'utf8')).trim();
     const logger = { info: () => {}, warn: () => {}, error: () => {} };
-    return owned.use(await connectBus({ servers: nats.url, user, nkeySeed, name: 'thief', logger }));
+    return resources.use(await connectBus({ servers: nats.url, user, nkeySeed, name: 'thief', logger }));
   };
   const call = () => startCall(5000);
-  const shown = (value: unknown) =>
-    JSON.stringify(value, (_key, one: unknown) => (typeof one === 'bigint' ? String(one) : one));
-  const revealed = (text: string) =>
+  const stringify = (value: unknown) =>
+    JSON.stringify(value, (_key, member: unknown) => (typeof member === 'bigint' ? String(member) : member));
+  const findLeakedSecrets = (text: string) =>
     SECRETS.filter(([, , value]) => text.includes(value)).map(([name]) => name);
-  const tokenOf = async (...roles: string[]): Promise<ApiClient> => {
+  const createClientWithRoles = async (...roles: string[]): Promise<ApiClient> => {
     const { value } = await stack.api.call('POST', '/tokens', fromPlain({ sub: roles.join('-'), roles }));
     return createApiClient(stack.stack.api.url, (toPlain(value ?? null) as { token: string }).token);
   };
@@ -77,11 +77,15 @@ describe('an attacker with', () => {
       { master: 'm2', minion_id: 'db' },
     ];
     const { items } = await bus.request(mergerCompile, { minions }, call());
-    const text = shown(items);
+    const text = stringify(items);
     assert.ok(items.every(({ ok }) => ok) && text.includes(PLAIN) && text.includes('$enc'));
-    assert.deepEqual(revealed(text), []);
-    const named = await bus.request(estateListTouched, { touched: { kind: 'all' }, limit: 100 }, call());
-    assert.deepEqual(named.minions.map(({ id }) => id).sort(), ['db', 'web']);
+    assert.deepEqual(findLeakedSecrets(text), []);
+    const touchedReply = await bus.request(
+      estateListTouched,
+      { touched: { kind: 'all' }, limit: 100 },
+      call(),
+    );
+    assert.deepEqual(touchedReply.minions.map(({ id }) => id).sort(), ['db', 'web']);
     const refresh = { master: 'm2', generation: 'g', minions: ['db'] };
     assert.match((await bus.request(mergerRefresh, refresh, call())).entry, /^\d+-\d+$/u);
     await assert.rejects(bus.request(kmsListKeys, {}, call()));
@@ -93,24 +97,26 @@ describe('an attacker with', () => {
       ['m1', 'web'],
       ['m2', 'db'],
     ] as const) {
-      const text = shown(await bus.request(mergerExplain, { master, minion_id, pillarenv: 'auto' }, call()));
+      const text = stringify(
+        await bus.request(mergerExplain, { master, minion_id, pillarenv: 'auto' }, call()),
+      );
       assert.ok(text.includes(PLAIN));
-      assert.deepEqual(revealed(text), []);
+      assert.deepEqual(findLeakedSecrets(text), []);
     }
   });
 
   /** Returns the encrypted values as they are stored. */
-  async function stolenValues(): Promise<Map<string, { context: OpenContext; enc: Value }>> {
+  async function readStoredCiphertexts(): Promise<Map<string, { context: OpenContext; enc: Value }>> {
     await using reader = await openSqliteReader({ path: stack.stack.storePath });
-    const scopes = [...new Set(Array.from(made.values(), ({ pillarenv }) => pillarenv))];
-    const found = await reader.snapshot({
+    const scopes = [...new Set(Array.from(createdPillars.values(), ({ pillarenv }) => pillarenv))];
+    const snapshot = await reader.snapshot({
       since: undefined,
       scopes,
       collections: false,
       masters: [],
       minions: [],
     });
-    const rows = [...found.scopes.values()].flat();
+    const rows = [...snapshot.scopes.values()].flat();
     return new Map(
       rows.map(({ tgtType, tgtId, pillarenv, name, value }) => [
         name,
@@ -120,13 +126,13 @@ describe('an attacker with', () => {
   }
   test("pillar-merger's nkey, a master's token and the store can decrypt shared scopes and that master's minions, but no others", async () => {
     const bus = await asUser('pillar-merger');
-    const stolen = await stolenValues();
+    const stolen = await readStoredCiphertexts();
     const names = SECRETS.map(([name]) => name);
     const items = names.map((name) => stolen.get(name) ?? assert.fail(name));
-    const ask = { master: 'm1', minion_id: 'web', items };
-    const { items: results } = await bus.request(kmsOpenForMerger, { ...ask, token: m1.token }, call());
+    const request = { master: 'm1', minion_id: 'web', items };
+    const { items: results } = await bus.request(kmsOpenForMerger, { ...request, token: m1.token }, call());
     assert.deepEqual(
-      results.map((one, at) => [names[at], one.ok ? one.result : one.error.code]),
+      results.map((result, index) => [names[index], result.ok ? result.result : result.error.code]),
       [
         ['everybodys', 'secret of everybody'],
         ['webs', 'secret of web'],
@@ -135,11 +141,11 @@ describe('an attacker with', () => {
         ['vaults', 'secret of the vault'],
       ],
     );
-    await assert.rejects(bus.request(kmsOpenForMerger, { ...ask, token: 'x' }, call()), {
+    await assert.rejects(bus.request(kmsOpenForMerger, { ...request, token: 'x' }, call()), {
       code: 'unauthorized',
     });
     await assert.rejects(
-      bus.request(kmsOpenForMerger, { ...ask, master: 'm2', minion_id: 'db', token: m1.token }, call()),
+      bus.request(kmsOpenForMerger, { ...request, master: 'm2', minion_id: 'db', token: m1.token }, call()),
       { code: 'unauthorized' },
     );
   });
@@ -156,7 +162,7 @@ describe('an attacker with', () => {
     const text = (await readFile(copy)).toString('latin1');
     for (const visible of [PLAIN, 'vaults', 'vault', 'plain when the backup was made', '$enc'])
       assert.ok(text.includes(visible), visible);
-    assert.deepEqual(revealed(text), []);
+    assert.deepEqual(findLeakedSecrets(text), []);
     for (const token of [adminToken, m1.token]) {
       assert.ok(!text.includes(token));
       // Search for the last 43 characters, which are an API token's secret or the end of a signature. Both may contain
@@ -170,38 +176,38 @@ describe('an attacker with', () => {
   });
 
   test("a viewer's token sees plain pillars, but cannot reveal or write anything", async () => {
-    const viewer = await tokenOf('viewer');
+    const viewer = await createClientWithRoles('viewer');
     const list = await viewer.send('POST', '/pillars/list', fromPlain({}));
-    assert.ok(shown(list.value).includes(PLAIN));
-    assert.deepEqual(revealed(shown(list.value)), []);
-    for (const { pid } of made.values())
+    assert.ok(stringify(list.value).includes(PLAIN));
+    assert.deepEqual(findLeakedSecrets(stringify(list.value)), []);
+    for (const { pid } of createdPillars.values())
       assert.equal((await viewer.send('POST', `/pillars/${pid}/reveal`)).status, 403);
     const body = fromPlain({ ...root, name: 'mine', value: 1 });
     assert.equal((await viewer.send('POST', '/pillars', body)).status, 403);
   });
 
   test("a secret-reader's token can reveal every secret, one at a time, but cannot write", async () => {
-    const reader = await tokenOf('secret-reader');
+    const reader = await createClientWithRoles('secret-reader');
     for (const [name, , value] of SECRETS) {
-      const answer = await reader.send('POST', `/pillars/${made.get(name)?.pid}/reveal`);
-      assert.equal((toPlain(answer.value ?? null) as { value: string }).value, value);
+      const response = await reader.send('POST', `/pillars/${createdPillars.get(name)?.pid}/reveal`);
+      assert.equal((toPlain(response.value ?? null) as { value: string }).value, value);
     }
     const body = fromPlain({ ...root, name: 'mine', value: 1 });
     assert.equal((await reader.send('POST', '/pillars', body)).status, 403);
   });
 
   test("an editor's token and a minion can read a collection's secrets by adding the minion to it, but cannot reveal them", async () => {
-    const editor = await tokenOf('editor');
+    const editor = await createClientWithRoles('editor');
     const bridge = stack.bridge(m1);
-    const merged = async () => {
+    const fetchMerged = async () => {
       const reply = await bridge.ask({ minionId: 'web', pillarenv: 'auto' });
-      assert.ok(reply.ok, shown(reply));
-      return revealed(shown(reply.pillar));
+      assert.ok(reply.ok, stringify(reply));
+      return findLeakedSecrets(stringify(reply.pillar));
     };
-    assert.deepEqual(await merged(), ['everybodys', 'webs']);
+    assert.deepEqual(await fetchMerged(), ['everybodys', 'webs']);
     await writeEstate(editor).minion('m1', 'web', ['vault']);
-    assert.deepEqual(await merged(), ['everybodys', 'webs', 'vaults']);
-    for (const { pid } of made.values())
+    assert.deepEqual(await fetchMerged(), ['everybodys', 'webs', 'vaults']);
+    for (const { pid } of createdPillars.values())
       assert.equal((await editor.send('POST', `/pillars/${pid}/reveal`)).status, 403);
     for (const [url, body] of [
       ['/tokens', { sub: 'x', roles: ['viewer'] }],
@@ -223,34 +229,34 @@ describe('an attacker with', () => {
       password: secrets.redisAdminPassword,
       disableClientInfo: true,
     });
-    const parts: unknown[] = [
+    const contents: unknown[] = [
       await admin.call('ACL', 'LIST'),
       await admin.call('CONFIG', 'GET', '*'),
       await admin.call('FUNCTION', 'LIST', 'WITHCODE'),
       await admin.info(),
     ];
     const keys = await admin.keys('*');
-    for (const key of keys) parts.push(key, (await admin.dumpBuffer(key))?.toString('latin1'));
+    for (const key of keys) contents.push(key, (await admin.dumpBuffer(key))?.toString('latin1'));
     await admin.quit();
-    const held = JSON.stringify(parts);
-    assert.ok(keys.length > 1 && held.includes('pillar-merger'), 'something is held');
+    const dump = JSON.stringify(contents);
+    assert.ok(keys.length > 1 && dump.includes('pillar-merger'), 'something is held');
     const files = [...Object.values(secrets.busNkeyFiles), secrets.kekFile, secrets.rootKeyFile];
     for (const secret of [
       ...(await Promise.all(files.map((file) => readFile(file, 'utf8')))),
       secrets.adminToken,
     ])
-      assert.ok(!held.includes(secret.trim()));
-    assert.ok(!held.includes(storePath) && !held.includes(stack.stack.nats.url));
+      assert.ok(!dump.includes(secret.trim()));
+    assert.ok(!dump.includes(storePath) && !dump.includes(stack.stack.nats.url));
   });
 
   test("an admin's token can do whatever the API can, but is never shown a key", async () => {
     const { value } = await stack.api.call('GET', '/keys');
-    const text = shown(value);
+    const text = stringify(value);
     const { kekFile, rootKeyFile } = stack.stack.secrets;
     for (const file of [kekFile, rootKeyFile])
       assert.ok(!text.includes((await readFile(file, 'utf8')).trim()));
     const { items } = toPlain(value ?? null) as { items: object[] };
-    const fields = new Set(items.flatMap((one) => Object.keys(one)));
+    const fields = new Set(items.flatMap((keyVersion) => Object.keys(keyVersion)));
     for (const field of fields) assert.ok(!/key|sealed|secret|private/u.test(field), field);
   });
 });

@@ -22,14 +22,14 @@ import { waitFor } from '../support/wait-for.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const PATIENTLY = { limitMs: 60_000, everyMs: 300 };
+const LONG_WAIT = { limitMs: 60_000, everyMs: 300 };
 const SETTINGS = {
   HISTORY_KEEP_DAYS: '100',
   KMS_KEY_MAX_AGE_S: String(30 * 86_400),
   KMS_KEY_PREPUBLISH_S: '3',
 };
 
-const owned = new AsyncDisposableStack();
+const resources = new AsyncDisposableStack();
 let dir: string;
 let host: FaultyHost;
 let stack: Stack;
@@ -38,7 +38,8 @@ const pids = new Map<string, string>();
 
 const api = () => createApiClient(stack.api.url, stack.secrets.adminToken);
 const health = () => watchHealth(stack.api.url, stack.secrets.adminToken);
-const until = <T>(what: string, look: () => T | Promise<T>) => waitFor(what, look, PATIENTLY);
+const waitUntil = <T>(description: string, condition: () => T | Promise<T>) =>
+  waitFor(description, condition, LONG_WAIT);
 const isNow = (time: string): boolean => Math.abs(Date.parse(time) - host.nowMs()) < HOUR_MS;
 
 async function send<T>(method: 'GET' | 'POST', route: string, body?: object): Promise<T> {
@@ -68,90 +69,90 @@ async function restart(whileStopped?: () => Promise<void>): Promise<void> {
   stack = await startStack({ dir, report() {}, env: { ...host.env, ...SETTINGS } });
 }
 
-async function untilWarned(line: RegExp): Promise<void> {
-  await until(String(line), async () => {
+async function waitForWarning(line: RegExp): Promise<void> {
+  await waitUntil(String(line), async () => {
     assert.match(await health().warnings(), line);
     return true;
   });
 }
 
-async function untilKeysRotate(): Promise<void> {
-  await until('new versions of both keys', async () => {
+async function waitForKeyRotation(): Promise<void> {
+  await waitUntil('new versions of both keys', async () => {
     const versions = await list<{ kid: string; created_at: string }>('/keys');
-    const made = versions.filter((one) => isNow(one.created_at));
-    return ['identity', 'pillars'].every((key) => made.some(({ kid }) => kid.startsWith(key)));
+    const newVersions = versions.filter((version) => isNow(version.created_at));
+    return ['identity', 'pillars'].every((key) => newVersions.some(({ kid }) => kid.startsWith(key)));
   });
 }
 
 async function passTime(ms: number): Promise<void> {
   await host.passTime(ms);
   const dateMs = host.nowMs();
-  await until('the new date', async () => Date.parse((await health().report()).at) >= dateMs);
+  await waitUntil('the new date', async () => Date.parse((await health().report()).at) >= dateMs);
 }
 
 before(async () => {
-  dir = owned.use(await tempDir('wrong-date')).path;
-  host = owned.use(await createFaultyHost(dir, {}));
+  dir = resources.use(await tempDir('wrong-date')).path;
+  host = resources.use(await createFaultyHost(dir, {}));
   await restart();
-  owned.defer(() => stack[Symbol.asyncDispose]());
+  resources.defer(() => stack[Symbol.asyncDispose]());
   master = await registerMaster(api(), 'east', []);
   await admitMaster(stack.redis, master);
   await send('POST', '/authorities', { name: 'internal', hosts: ['east/*'], names: ['shop.example'] });
   await addRecipe('tls', { type: 'certificate', ca: 'internal', names: ['shop.example'] });
   await addRecipe('daily', { type: 'password', every: '1d' });
   await addRecipe('yearly', { type: 'password', every: '365d' });
-  await until('a pillar', receive);
-  await until('a generation', async () => (await listGenerations()).length);
+  await waitUntil('a pillar', receive);
+  await waitUntil('a generation', async () => (await listGenerations()).length);
 });
-after(() => owned.disposeAsync());
+after(() => resources.disposeAsync());
 
 test('a jump back is reported, and replaces no password or certificate', async () => {
   const earlier = await receive();
   await host.setClockAhead(-400 * DAY_MS);
-  await untilWarned(/jumped back by 400 days/u);
+  await waitForWarning(/jumped back by 400 days/u);
   // This value proves that the generator has run, and that a key still encrypts.
   await addRecipe('witness', { type: 'password', every: '1h' });
   await passTime(HOUR_MS);
-  await until('a rotation', async () => (await countVersions('witness')) > 1);
+  await waitUntil('a rotation', async () => (await countVersions('witness')) > 1);
   await host.setClockAhead(0);
-  await untilWarned(/jumped ahead by 400 days/u);
-  const { daily, yearly, tls } = await until('a pillar', receive);
+  await waitForWarning(/jumped ahead by 400 days/u);
+  const { daily, yearly, tls } = await waitUntil('a pillar', receive);
   assert.deepEqual({ daily, yearly, tls }, earlier);
 });
 
 test('after a jump ahead is corrected, certificates, generations and schedules recover', async () => {
   await host.setClockAhead(400 * DAY_MS);
-  await until('a certificate from the future', async () => (await countVersions('tls')) > 1);
-  await until('a password from the future', async () => (await countVersions('daily')) > 1);
-  await until('a generation from the future', async () => (await listGenerations()).some(isNow));
-  await untilKeysRotate();
+  await waitUntil('a certificate from the future', async () => (await countVersions('tls')) > 1);
+  await waitUntil('a password from the future', async () => (await countVersions('daily')) > 1);
+  await waitUntil('a generation from the future', async () => (await listGenerations()).some(isNow));
+  await waitForKeyRotation();
 
   await host.setClockAhead(0);
-  await until('a valid certificate', async () =>
+  await waitUntil('a valid certificate', async () =>
     isNow(new X509Certificate((await receive()).tls.cert).validFrom),
   );
-  await until("a generation with today's date", async () => isNow((await listGenerations())[0] ?? ''));
+  await waitUntil("a generation with today's date", async () => isNow((await listGenerations())[0] ?? ''));
   await addRecipe('later', { type: 'password', every: '1d' });
   const earlier = await receive();
   await passTime(25 * HOUR_MS);
-  await until('both daily passwords', async () => {
+  await waitUntil('both daily passwords', async () => {
     const { daily, later } = await receive();
     return daily !== earlier.daily && later !== earlier.later;
   });
   assert.equal((await receive()).yearly, earlier.yearly);
   await passTime(30 * DAY_MS);
-  await untilKeysRotate();
-  await until('no warning', async () => !(await health().warnings()).includes('deleted by age'));
+  await waitForKeyRotation();
+  await waitUntil('no warning', async () => !(await health().warnings()).includes('deleted by age'));
 });
 
 test('after a start under a later date, nothing is deleted until the services have run for a day', async () => {
   const stamp = new Date().toISOString().replaceAll(':', '-').replace('Z', '');
   const auditFile = path.join(dir, 'audit', `audit-${stamp}.log.gz`);
   const revocation = path.join(dir, 'kms', 'revoked', 'a'.repeat(16));
-  const generation = await until('a generation', async () => (await listGenerations()).find(isNow));
+  const generation = await waitUntil('a generation', async () => (await listGenerations()).find(isNow));
   const versions = `/pillars/${pids.get('daily')}/versions`;
   const [first] = await list<{ clock: number }>(versions);
-  const findKept = async () => ({
+  const findRetained = async () => ({
     auditFile: existsSync(auditFile),
     generation: (await listGenerations()).includes(generation),
     version: (await api().send('GET', `${versions}/${first?.clock}`)).status === 200,
@@ -162,16 +163,20 @@ test('after a start under a later date, nothing is deleted until the services ha
     await writeFile(revocation, JSON.stringify({ until_s }), { mode: 0o600 });
     await host.passTime(400 * DAY_MS);
   });
-  const all = 'audit-sink, crypto-kms, hook-runner, pillar-api';
-  await untilWarned(new RegExp(`400 days later.*${all}.*24 hours`, 'u'));
+  const allServices = 'audit-sink, crypto-kms, hook-runner, pillar-api';
+  await waitForWarning(new RegExp(`400 days later.*${allServices}.*24 hours`, 'u'));
   await passTime(13 * HOUR_MS);
-  await untilWarned(new RegExp(`${all}.*11 hours`, 'u'));
+  await waitForWarning(new RegExp(`${allServices}.*11 hours`, 'u'));
   await restart();
-  await untilWarned(new RegExp(`${all}.*11 hours`, 'u'));
-  assert.deepEqual(await until('an answer', findKept), { auditFile: true, generation: true, version: true });
+  await waitForWarning(new RegExp(`${allServices}.*11 hours`, 'u'));
+  assert.deepEqual(await waitUntil('an answer', findRetained), {
+    auditFile: true,
+    generation: true,
+    version: true,
+  });
   assert.ok(existsSync(revocation));
 
   await passTime(12 * HOUR_MS);
-  await until('the deletions', async () => !Object.values(await findKept()).includes(true));
-  await until('no warning', async () => !(await health().warnings()).includes('deleted by age'));
+  await waitUntil('the deletions', async () => !Object.values(await findRetained()).includes(true));
+  await waitUntil('no warning', async () => !(await health().warnings()).includes('deleted by age'));
 });

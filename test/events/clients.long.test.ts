@@ -19,7 +19,7 @@ import { eventually } from './patience.ts';
 import { type Host, outsideOf } from './world.ts';
 
 const run = promisify(execFile);
-const here = (file: string) => path.join(import.meta.dirname, file);
+const resolveLocal = (file: string) => path.join(import.meta.dirname, file);
 const skip = skipWithoutGo();
 const python = await ensureVenv('events', ['nats-py==2.17.0', 'cloudevents==2.2.0']);
 const world = await stackForTests({
@@ -32,8 +32,8 @@ const exchange = stack.exchange ?? assert.fail();
 const { admin, register } = outsideOf(stack);
 const types = [{ type: 'order.placed' }];
 
-const page = await readFile(here('../../docs/automation/events.md'), 'utf8');
-const codeIn = (language: string) =>
+const page = await readFile(resolveLocal('../../docs/automation/events.md'), 'utf8');
+const extractCode = (language: string) =>
   Array.from(page.matchAll(new RegExp(`^\`{3}${language}\n(.*?)^\`{3}$`, 'gmsu')), ([, block]) => block).join(
     '\n',
   );
@@ -42,7 +42,7 @@ const CLI = cliProgram();
 /** Builds one source file against the examples' modules. */
 async function buildExample(name: string, source?: string): Promise<string> {
   const dir = path.join(stack.dir, name);
-  await cp(here('examples/orders'), dir, { recursive: true });
+  await cp(resolveLocal('examples/orders'), dir, { recursive: true });
   await writeFile(`${dir}/main.go`, source ?? (await readFile(`${dir}/${name}/main.go`)));
   return await buildGo(dir);
 }
@@ -56,25 +56,25 @@ test('the commands in docs/automation/events.md print what the page shows', asyn
 test('each program in docs/automation/events.md receives what it published', { skip }, async () => {
   const imports =
     '"context"; "fmt"; "os"; "time"; "github.com/nats-io/nats.go"; "github.com/nats-io/nats.go/jetstream"';
-  const go = `package main; import (${imports}); func main() { ctx := context.Background(); ${codeIn('go')} }`;
+  const go = `package main; import (${imports}); func main() { ctx := context.Background(); ${extractCode('go')} }`;
   const env = { EXCHANGE: exchange.url, KEY: (await readFile(`${stack.dir}/shop/key`, 'utf8')).trim() };
   for (const [id, command, ...args] of [
-    ['js', process.execPath, '--input-type=module', '-e', codeIn('js')],
-    ['python', python, '-c', codeIn('python')],
+    ['js', process.execPath, '--input-type=module', '-e', extractCode('js')],
+    ['python', python, '-c', extractCode('python')],
     ['go', await buildExample('page', go)],
   ] as const)
     assert.match(
-      JSON.parse((await run(command, args, { env, cwd: here('.') })).stdout).id,
+      JSON.parse((await run(command, args, { env, cwd: resolveLocal('.') })).stdout).id,
       new RegExp(`^${id}-`, 'u'),
     );
 });
 
 soakTest('the official SDKs for Python and Go publish in each of their modes', async (t) => {
   if (skip) return t.skip(skip);
-  const program = await buildGo(here('sdk/go-sdk'));
+  const program = await buildGo(resolveLocal('sdk/go-sdk'));
   const host = await register('sdk', { types, subscription: { events: ['sdk:*'] } });
   const env = { EVENTS_URL: `${stack.api.url}/events`, TOKEN: host.token };
-  await run(python, [here('sdk/publish.py')], { env });
+  await run(python, [resolveLocal('sdk/publish.py')], { env });
   await run(program, { env });
   for (const { id, region, data } of await host.receive(5))
     assert.deepEqual([region, data], ['west', { total: 42 }], id);
@@ -83,8 +83,8 @@ soakTest('the official SDKs for Python and Go publish in each of their modes', a
 soakTest('the example programs lose nothing when servers and subscribers are killed', async (t) => {
   if (skip) return t.skip(skip);
   const programs = {
-    node: [process.execPath, here('examples/orders.mjs')],
-    python: [python, here('examples/orders.py')],
+    node: [process.execPath, resolveLocal('examples/orders.mjs')],
+    python: [python, resolveLocal('examples/orders.py')],
     go: [await buildExample('publish')],
   };
   const goReceiver = [await buildExample('receive')];
@@ -114,12 +114,12 @@ soakTest('the example programs lose nothing when servers and subscribers are kil
   const faults = [exchange, stack.nats, stack.api].map(
     (server) => () => server.kill('SIGKILL').then(server.restart),
   );
-  const sent: string[] = [];
+  const sentIds: string[] = [];
   for (const [round, fault] of [...faults, killReaders].entries()) {
-    const before = sent.length;
+    const before = sentIds.length;
     const publishers = clients.map(({ program, host }) => {
       const ids = Array.from({ length: 150 }, (_, i) => `${host.id}-${round}-${i}`);
-      sent.push(...ids);
+      sentIds.push(...ids);
       return start([...program, ...ids], host);
     });
     await eventually('events under way', () => clients.some(({ seen }) => seen.size > before));
@@ -129,7 +129,7 @@ soakTest('the example programs lose nothing when servers and subscribers are kil
     );
     for (const { host, seen } of clients)
       await eventually(`round ${round} at ${host.id}`, () => {
-        assert.equal(sent.filter((id) => !seen.has(id)).length, 0);
+        assert.equal(sentIds.filter((id) => !seen.has(id)).length, 0);
         return true;
       });
   }

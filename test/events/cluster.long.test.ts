@@ -31,10 +31,10 @@ async function configureExchange(dir: string) {
 }
 
 test('a three-server exchange with TLS loses nothing when its leader is killed, and health names the lost server', async () => {
-  await using owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('exchange')).path;
+  await using resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('exchange')).path;
   const { configText, caFile } = await configureExchange(dir);
-  const cluster = owned.use(await startNatsCluster(configText));
+  const cluster = resources.use(await startNatsCluster(configText));
   const env = {
     EXCHANGE_URL: cluster.urls,
     EXCHANGE_KEY_FILE: `${dir}/exchange.key`,
@@ -43,11 +43,11 @@ test('a three-server exchange with TLS loses nothing when its leader is killed, 
     EVENTS_PER_MINUTE: '100000',
     DELIVERY_ATTEMPTS_S: Array(30).fill(4).join(),
   };
-  const { stack } = owned.use(await stackForTests({ env }));
+  const { stack } = resources.use(await stackForTests({ env }));
   const servers = cluster.urls.split(',');
   const { admin, register } = outsideOf(stack, { servers, tls: { caFile } });
   const host = await register('shop', { types: [{ type: 'note' }], subscription: { events: ['shop:*'] } });
-  const login = async () => owned.adopt(await host.login(), (one) => one.close());
+  const login = async () => resources.adopt(await host.login(), (connection) => connection.close());
   const publish = (ids: string[]) =>
     eventually('the events to be stored', async () => {
       const stream = jetstream(await login());
@@ -56,7 +56,7 @@ test('a three-server exchange with TLS loses nothing when its leader is killed, 
       );
       return stream;
     });
-  const ids = Array.from({ length: 200 }, (_, at) => `n${at}`);
+  const ids = Array.from({ length: 200 }, (_, index) => `n${index}`);
   const stream = await publish(ids.slice(0, 100));
   const leader = await eventually('events in the inbox', async () => {
     const info = await (await stream.consumers.get('INBOX_shop', 'shop')).info();

@@ -6,8 +6,8 @@ import { type ServiceProcess, type Stack, startService } from '@colonnade/embedd
 import { connect, type NatsConnection, nkeyAuthenticator } from '@nats-io/transport-node';
 import { CHECKOUT, programIn } from '../faults/cluster/replicas.ts';
 
-const keyFileOf = ({ dir }: Stack): string => path.join(dir, 'secrets', 'exchange-key');
-const exchangeUrlOf = ({ exchange }: Stack): string => exchange?.url ?? assert.fail('no exchange');
+const getKeyFile = ({ dir }: Stack): string => path.join(dir, 'secrets', 'exchange-key');
+const getExchangeUrl = ({ exchange }: Stack): string => exchange?.url ?? assert.fail('no exchange');
 
 /** Adds a pillar-api to a stack, from this checkout or from the release in `root`. */
 export function startDeliverer(
@@ -25,8 +25,8 @@ export function startDeliverer(
       NATS_NKEY_SEED_FILE: stack.secrets.busNkeyFiles['pillar-api'],
       STORE_PATH: stack.storePath,
       HTTP_HOST: '127.0.0.1',
-      EXCHANGE_URL: exchangeUrlOf(stack),
-      EXCHANGE_KEY_FILE: keyFileOf(stack),
+      EXCHANGE_URL: getExchangeUrl(stack),
+      EXCHANGE_KEY_FILE: getKeyFile(stack),
       METRICS_ANONYMOUS: 'true',
       ...env,
     },
@@ -35,9 +35,9 @@ export function startDeliverer(
 
 /** Connects to the account that holds the inboxes, as pillar-api does. */
 export async function connectToInboxes(stack: Stack): Promise<NatsConnection> {
-  const key = (await readFile(keyFileOf(stack), 'utf8')).trim();
+  const key = (await readFile(getKeyFile(stack), 'utf8')).trim();
   const authenticator = nkeyAuthenticator(exchangeUser(key, 'EXCHANGE').getSeed());
-  return await connect({ servers: exchangeUrlOf(stack), authenticator });
+  return await connect({ servers: getExchangeUrl(stack), authenticator });
 }
 
 /** Adds up the series of a process that start with `colonnade_api_` and then `prefix`. */

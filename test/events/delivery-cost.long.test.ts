@@ -9,12 +9,12 @@ import { connectToInboxes, startDeliverer, sumSeries } from './deliverers.ts';
 import { eventually } from './patience.ts';
 import { outsideOf } from './world.ts';
 
-const IDLE = 99;
+const IDLE_SUBSCRIBERS = 99;
 const EVENTS = 30;
 const env = { DELIVERY_ATTEMPTS_S: '600,600', RELAY_LEASE_MS: '120000', REQUESTS_BURST: '100000' };
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const { stack } = owned.use(
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const { stack } = resources.use(
   await stackForTests({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
 );
 const counts = { streamReads: 0, idleRequests: 0 };
@@ -32,17 +32,17 @@ const link = net.createServer((client) => {
   });
 });
 await once(link.listen(0, '127.0.0.1'), 'listening');
-owned.defer(() => void link.close());
+resources.defer(() => void link.close());
 const NATS_URL = `nats://127.0.0.1:${(link.address() as net.AddressInfo).port}`;
-const api = owned.use(await startDeliverer(stack, { ...env, NATS_URL }));
-const nats = owned.use(await connectToInboxes(stack));
+const api = resources.use(await startDeliverer(stack, { ...env, NATS_URL }));
+const nats = resources.use(await connectToInboxes(stack));
 const { consumers, streams } = await jetstreamManager(nats);
 const { admin, register } = outsideOf({ ...stack, api });
-const echo = (id: string) =>
+const registerEchoService = (id: string) =>
   register(id, { types: [{ type: 'note' }], subscription: { events: [`${id}:*`] } });
 
 test('a poll that hangs up takes no event', async () => {
-  const host = await echo('hasty');
+  const host = await registerEchoService('hasty');
   await eventually('the inbox', () => consumers.info('INBOX_hasty', 'hasty'));
   const countPulls = async () => (await consumers.info('INBOX_hasty', 'hasty')).num_waiting;
   const hangUp = new AbortController();
@@ -57,16 +57,19 @@ test('a poll that hangs up takes no event', async () => {
   await assert.rejects(polling);
   await host.call('POST /events', { id: 'next', type: 'note' });
   await eventually('the event', async () => {
-    const { num_pending: waiting, num_ack_pending: taken } = await consumers.info('INBOX_hasty', 'hasty');
-    return waiting + taken === 1;
+    const { num_pending: waiting, num_ack_pending: unacknowledged } = await consumers.info(
+      'INBOX_hasty',
+      'hasty',
+    );
+    return waiting + unacknowledged === 1;
   });
   const [item] = (await host.call('POST /events/next')).items;
   assert.deepEqual([item?.event.id, item?.attempt], ['next', 1]);
 });
 
 test('subscribers that do not match cost no requests, and their positions are stored at shutdown', async (t) => {
-  const host = await echo('busy');
-  const idle = Array.from({ length: IDLE }, (_, at) => `idle-${at}`);
+  const host = await registerEchoService('busy');
+  const idle = Array.from({ length: IDLE_SUBSCRIBERS }, (_, index) => `idle-${index}`);
   for (const id of idle)
     await admin('POST /services', { id, types: [], subscription: { events: [`${id}:*`, 'pillar.*'] } });
   for (const id of idle) await eventually(`the inbox of ${id}`, () => consumers.info(`INBOX_${id}`, id));
@@ -79,28 +82,34 @@ test('subscribers that do not match cost no requests, and their positions are st
   await eventually('a second in which most inboxes are left alone', async () => {
     counts.idleRequests = 0;
     await sleep(1100);
-    return counts.idleRequests < IDLE / 2;
+    return counts.idleRequests < IDLE_SUBSCRIBERS / 2;
   });
 
   Object.assign(counts, { streamReads: 0, idleRequests: 0 });
-  const beganMs = performance.now();
-  for (let at = 0; at < EVENTS; at++) {
-    await host.call('POST /events', { id: `n${at}`, type: 'note' });
+  const startMs = performance.now();
+  for (let index = 0; index < EVENTS; index++) {
+    await host.call('POST /events', { id: `n${index}`, type: 'note' });
     await host.receive(1);
   }
   t.diagnostic(JSON.stringify(counts));
   // Sweeps and health checks visit each inbox on a timer, so a slow machine is allowed more of them.
-  const visits = Math.ceil((performance.now() - beganMs) / 30_000);
-  assert.ok(counts.idleRequests <= IDLE * 12 * visits, `${counts.idleRequests} requests for idle inboxes`);
-  assert.ok(counts.streamReads <= EVENTS + IDLE * visits, `${counts.streamReads} reads of the stream`);
+  const visits = Math.ceil((performance.now() - startMs) / 30_000);
+  assert.ok(
+    counts.idleRequests <= IDLE_SUBSCRIBERS * 12 * visits,
+    `${counts.idleRequests} requests for idle inboxes`,
+  );
+  assert.ok(
+    counts.streamReads <= EVENTS + IDLE_SUBSCRIBERS * visits,
+    `${counts.streamReads} reads of the stream`,
+  );
   assert.equal(await sumSeries(api, 'events_delivered_total{subscriber="busy"'), EVENTS);
 
   const last = (await admin('GET /events?match=busy:*')).items.at(-1).number;
   await api.kill('SIGTERM');
   await eventually('the position', async () => {
-    const note = await streams.getMessage('INBOX_idle-0', {
+    const positionMessage = await streams.getMessage('INBOX_idle-0', {
       last_by_subj: 'colonnade.inbox.v1.idle-0.position',
     });
-    return JSON.parse(note?.string() ?? '').position.EVENTS_EXTERNAL.seq === last;
+    return JSON.parse(positionMessage?.string() ?? '').position.EVENTS_EXTERNAL.seq === last;
   });
 });

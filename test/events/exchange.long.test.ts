@@ -22,7 +22,7 @@ import { eventually } from './patience.ts';
 import { type Host, outsideOf } from './world.ts';
 
 const TRACE = '00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01';
-const ANY = { 'if-match': '*' };
+const IF_EXISTS = { 'if-match': '*' };
 const platformKeys = await generateKeyPair('RS256');
 const jwks = JSON.stringify({ keys: [await exportJWK(platformKeys.publicKey)] });
 
@@ -66,21 +66,21 @@ after(async () => {
 const { as, admin, login, register, withStreams } = outsideOf(world.stack);
 
 /** Registers a service that subscribes to its own events. */
-const echo = (id: string, more: object = {}) =>
+const registerEchoService = (id: string, overrides: object = {}) =>
   register(id, {
     types: [{ type: 'Note' }, { type: 'order', schema: { type: 'object', required: ['total'] } }],
-    subscription: { events: [`${id}:*`], ...more },
+    subscription: { events: [`${id}:*`], ...overrides },
   });
-const note = (id: string) => ({ id, type: 'Note' });
-const idsOf = (events: readonly { id: string }[]) => events.map(({ id }) => id);
-const stateOf = (id: string) => admin(`GET /services/${id}/subscription`);
+const buildNote = (id: string) => ({ id, type: 'Note' });
+const listIds = (events: readonly { id: string }[]) => events.map(({ id }) => id);
+const fetchSubscription = (id: string) => admin(`GET /services/${id}/subscription`);
 
 describe('the exchange', { concurrency: 3 }, () => {
   test('a webhook gets signed events, and a refused event is retried, becomes a dead letter, and is replayed', async () => {
-    const host = await echo('pushed', { webhook: `${origin}/events` });
+    const host = await registerEchoService('pushed', { webhook: `${origin}/events` });
     hook.status = 307;
-    await host.call('POST /events', [note('kept'), note('dropped')]);
-    await eventually('two dead letters', async () => (await stateOf('pushed')).dead_letters === 2);
+    await host.call('POST /events', [buildNote('kept'), buildNote('dropped')]);
+    await eventually('two dead letters', async () => (await fetchSubscription('pushed')).dead_letters === 2);
     assert.deepEqual(
       hook.requests.map(({ url }) => url),
       Array(4).fill('/events'),
@@ -103,44 +103,44 @@ describe('the exchange', { concurrency: 3 }, () => {
     const event = HTTP.toEvent(request) as CloudEvent;
     assert.deepEqual([event.id, event.validate()], ['kept', true]);
     await eventually('an empty inbox', async () =>
-      (await stateOf('pushed')).text.includes('"waiting":0,"unacknowledged":0,"dead_letters":0'),
+      (await fetchSubscription('pushed')).text.includes('"waiting":0,"unacknowledged":0,"dead_letters":0'),
     );
   });
 
   test('a hanging request does not block others; Retry-After and 410 pause a webhook until it is set again', async () => {
     const subscription = { events: ['paused:*'], webhook: `${origin}/scripted` };
-    const host = await echo('paused', subscription);
-    const seen = new Map<string, ServerResponse>();
+    const host = await registerEchoService('paused', subscription);
+    const responsesById = new Map<string, ServerResponse>();
     const refusals = new Map<string, readonly [number, Record<string, string>]>();
     // Attempts are only a second apart here, so a slow machine may repeat a request. Let any repeat succeed.
     hook.script = (id, response) => {
-      if (seen.has(id)) return response.end();
-      seen.set(id, response);
+      if (responsesById.has(id)) return response.end();
+      responsesById.set(id, response);
       return id === 'hangs' || response.writeHead(...(refusals.get(id) ?? [204, {}])).end();
     };
     const send = async (id: string) => {
-      await host.call('POST /events', note(id));
-      return await eventually(`the request for ${id}`, () => seen.get(id));
+      await host.call('POST /events', buildNote(id));
+      return await eventually(`the request for ${id}`, () => responsesById.get(id));
     };
-    const untilEmpty = () =>
+    const waitUntilEmpty = () =>
       eventually('an empty inbox', async () =>
-        (await stateOf('paused')).text.includes('"waiting":0,"unacknowledged":0'),
+        (await fetchSubscription('paused')).text.includes('"waiting":0,"unacknowledged":0'),
       );
     const hanging = await send('hangs');
     await send('passes');
     assert.equal(hanging.destroyed, false);
     hanging.end();
-    await untilEmpty();
-    for (const [status, head] of [
+    await waitUntilEmpty();
+    for (const [status, responseHeaders] of [
       [429, { 'retry-after': '3000' }],
       [410, {}],
     ] as const) {
       const id = `gets-${status}`;
-      refusals.set(id, [status, head]);
+      refusals.set(id, [status, responseHeaders]);
       await send(id);
       const state = await eventually('the pause', async () => {
-        const now = await stateOf('paused');
-        return now.paused_until && now;
+        const current = await fetchSubscription('paused');
+        return current.paused_until && current;
       });
       assert.equal(state.last_error, `HTTP ${status}`);
       assert.ok(state.last_success_at);
@@ -149,20 +149,20 @@ describe('the exchange', { concurrency: 3 }, () => {
         Math.round((Date.parse(state.paused_until) - Date.parse(state.last_error_at)) / 60_000),
         status === 410 ? 60 : 50,
       );
-      await host.call('POST /events', note(`after-${status}`));
-      await eventually('an event that waits', async () => (await stateOf('paused')).waiting === 1);
-      assert.ok(!seen.has(`after-${status}`));
+      await host.call('POST /events', buildNote(`after-${status}`));
+      await eventually('an event that waits', async () => (await fetchSubscription('paused')).waiting === 1);
+      assert.ok(!responsesById.has(`after-${status}`));
       assert.equal(
-        (await admin('PUT /services/paused/subscription', subscription, ANY)).paused_until,
+        (await admin('PUT /services/paused/subscription', subscription, IF_EXISTS)).paused_until,
         undefined,
       );
-      await eventually('the event that waited', () => seen.has(`after-${status}`));
-      await untilEmpty();
+      await eventually('the event that waited', () => responsesById.has(`after-${status}`));
+      await waitUntilEmpty();
     }
   });
 
   test('numbers arrive as they were sent, in every mode and with every delivery method', async () => {
-    const host = await echo('digits');
+    const host = await registerEchoService('digits');
     const data = '{"sum":12345678901234567.89,"2":[0.1234567890123456789012,1.10,1E5]}';
     const event = (id: string) =>
       `{"specversion":"1.0","source":"/","id":"${id}","type":"Note",\n"data": ${data}}`;
@@ -176,10 +176,10 @@ describe('the exchange', { concurrency: 3 }, () => {
     await host.call('POST /events', `[${event('batched')}]`);
     await host.call('POST /events', data, { ...binary('"quoted"'), traceparent: TRACE, tracestate: 'a=b' });
     const nats = await host.login();
-    const publish = (body: string, given: Record<string, string> = {}) => {
-      const head = headers();
-      for (const [name, value] of Object.entries(given)) head.set(name, value);
-      return jetstream(nats).publish('colonnade.publish.v1.digits', body, { headers: head });
+    const publish = (body: string, extraHeaders: Record<string, string> = {}) => {
+      const natsHeaders = headers();
+      for (const [name, value] of Object.entries(extraHeaders)) natsHeaders.set(name, value);
+      return jetstream(nats).publish('colonnade.publish.v1.digits', body, { headers: natsHeaders });
     };
     await publish(event('nats'));
     await publish(data, {
@@ -188,7 +188,7 @@ describe('the exchange', { concurrency: 3 }, () => {
       'CE-Region': 'süd',
     });
     await assert.rejects(publish(`[${event('never')}]`), /can hold only one event/u);
-    await eventually('five events', async () => (await stateOf('digits')).waiting === 5);
+    await eventually('five events', async () => (await fetchSubscription('digits')).waiting === 5);
     const first = await (await jetstream(nats).consumers.get('INBOX_digits', 'digits')).next();
     await first?.ackAck();
     await nats.close();
@@ -197,9 +197,9 @@ describe('the exchange', { concurrency: 3 }, () => {
       await host.call('POST /events/next'),
       await admin('GET /events?match=digits:*'),
     ];
-    for (const all of [first?.string() + pulled.text, listed.text])
-      assert.equal(all.split(`"data":${data}`).length, 6, all);
-    const [, , quoted, , last] = listed.items.map((one: { event: object }) => one.event);
+    for (const output of [first?.string() + pulled.text, listed.text])
+      assert.equal(output.split(`"data":${data}`).length, 6, output);
+    const [, , quoted, , last] = listed.items.map((entry: { event: object }) => entry.event);
     assert.deepEqual(
       [quoted.id, quoted.tracestate, last.id, last.region],
       ['quoted', 'a=b', 'nats-binary', 'süd'],
@@ -207,29 +207,34 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test("a publisher's trace reaches the subscriber while tracing is off", async () => {
-    const host = await echo('traced');
-    await host.call('POST /events', note('short'), { traceparent: TRACE, tracestate: 'a=b' });
+    const host = await registerEchoService('traced');
+    await host.call('POST /events', buildNote('short'), { traceparent: TRACE, tracestate: 'a=b' });
     assert.partialDeepStrictEqual(await host.receive(1), [{ traceparent: TRACE, tracestate: 'a=b' }]);
   });
 
   test('a CloudEvent is not given data or a content type that it lacked, and questionable input gets a warning', async () => {
-    const host = await echo('bare');
-    const sent = [{}, { data_base64: 'AP8=' }, { data: null, wide: 2 ** 31 }];
+    const host = await registerEchoService('bare');
+    const variants = [{}, { data_base64: 'AP8=' }, { data: null, wide: 2 ** 31 }];
     const { items } = await host.call(
       'POST /events',
-      sent.map((more, at) => ({ ...note(`b${at}`), specversion: '1.0', source: '/', ...more })),
+      variants.map((overrides, index) => ({
+        ...buildNote(`b${index}`),
+        specversion: '1.0',
+        source: '/',
+        ...overrides,
+      })),
     );
     assert.match(items[2].warnings[0], /^wide: .*32 bits/u);
     assert.deepEqual(
-      (await host.receive(3)).map((one) =>
-        Object.keys(one)
+      (await host.receive(3)).map((event) =>
+        Object.keys(event)
           .filter((name) => /^data|^colonnade/u.test(name))
           .sort(),
       ),
       [[], ['data_base64'], ['data', 'datacontenttype']],
     );
     const events = ['bare:*', 'baer:*', 'bare:ordr.*'];
-    const { warnings } = await admin('PUT /services/bare/subscription', { events }, ANY);
+    const { warnings } = await admin('PUT /services/bare/subscription', { events }, IF_EXISTS);
     assert.match(
       warnings.join('\n'),
       /^[^\n]*baer:\*; the services are: .*bare.*\n.*ordr\.\*; the types are: bare:Note, bare:order$/u,
@@ -237,36 +242,46 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test('CloudEvents arrive with their extensions and data, in every mode', async () => {
-    const host = await echo('modes');
-    const event = (id: string, more: object = {}) =>
-      new CloudEvent<unknown>({ ...note(id), source: '/eu', traceparent: TRACE, data: { n: 1 }, ...more });
+    const host = await registerEchoService('modes');
+    const event = (id: string, overrides: object = {}) =>
+      new CloudEvent<unknown>({
+        ...buildNote(id),
+        source: '/eu',
+        traceparent: TRACE,
+        data: { n: 1 },
+        ...overrides,
+      });
     const bytes = { datacontenttype: 'image/png', data: Buffer.from([0, 255]) };
-    for (const { body, headers: sent } of [
+    for (const { body, headers: requestHeaders } of [
       HTTP.structured(event('structured')),
       HTTP.binary(event('binary')),
       HTTP.binary(event('text', { datacontenttype: 'text/plain', data: '007' })),
       HTTP.binary(event('bytes', bytes)),
       HTTP.binary(event('empty', { data: undefined })),
       {
-        body: [event('twin'), new CloudEvent({ ...note('twin'), source: '/us', data: { n: 1 } })],
+        body: [event('twin'), new CloudEvent({ ...buildNote('twin'), source: '/us', data: { n: 1 } })],
         headers: { 'content-type': 'application/cloudevents-batch+json', traceparent: TRACE },
       },
     ]) {
-      const answer = await host.call('POST /events', body, sent);
-      assert.equal(answer.status, 201, answer.text);
+      const response = await host.call('POST /events', body, requestHeaders);
+      assert.equal(response.status, 201, response.text);
     }
-    const got = await host.receive(7);
+    const receivedEvents = await host.receive(7);
     assert.deepEqual(
-      got.map(({ data, data_base64 }) => data_base64 ?? data),
+      receivedEvents.map(({ data, data_base64 }) => data_base64 ?? data),
       [{ n: 1 }, { n: 1 }, '007', 'AP8=', undefined, { n: 1 }, { n: 1 }],
     );
-    for (const one of got) assert.equal(new CloudEvent(one).traceparent, TRACE);
-    assert.equal(got[0]?.source, 'urn:colonnade:service:modes#/eu');
-    const refused = await host.call('POST /events', [note('good'), event('bad', { colonnadeunset: 'data' })]);
+    for (const receivedEvent of receivedEvents)
+      assert.equal(new CloudEvent(receivedEvent).traceparent, TRACE);
+    assert.equal(receivedEvents[0]?.source, 'urn:colonnade:service:modes#/eu');
+    const refused = await host.call('POST /events', [
+      buildNote('good'),
+      event('bad', { colonnadeunset: 'data' }),
+    ]);
     assert.deepEqual([refused.status, refused.field], [422, '1.colonnadeunset']);
     for (const size of [70_000, 530_000])
       assert.match(
-        (await host.call('POST /events', { ...note('large'), data: 'x'.repeat(size) })).detail,
+        (await host.call('POST /events', { ...buildNote('large'), data: 'x'.repeat(size) })).detail,
         /65536 bytes/u,
       );
     const first = await admin('GET /events?match=modes:*&limit=4');
@@ -276,7 +291,7 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test('over NATS a service publishes its own types and reads its inbox, until it is revoked', async () => {
-    const host = await echo('native');
+    const host = await registerEchoService('native');
     const nats = await host.login();
     const publish = (body: string) => jetstream(nats).publish('colonnade.publish.v1.native', body);
     const order = '{"id":"1","type":"order","data":{"total":9007199254740993,"a":1.0}}';
@@ -294,26 +309,29 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test('a service can use only its own name', async (t) => {
-    const [one, other] = [await echo('one'), await echo('other')];
+    const [host, otherHost] = [await registerEchoService('one'), await registerEchoService('other')];
     for (const [user, key] of [
-      ['other', one.key],
-      ['one', `${one.key}0`],
-      ['one', one.token],
+      ['other', host.key],
+      ['one', `${host.key}0`],
+      ['one', host.token],
       ['', ''],
     ] as const)
       await assert.rejects(login(user, key), /Authorization/u);
-    const nats = await one.login();
+    const nats = await host.login();
     t.after(() => nats.close());
     const claimed = headers();
-    claimed.set('Nats-Request-Info', JSON.stringify({ acc: 'OUTSIDE', user: `other/${other.enrolment}` }));
-    await jetstream(nats).publish('colonnade.publish.v1.one', JSON.stringify(note('mine')), {
+    claimed.set(
+      'Nats-Request-Info',
+      JSON.stringify({ acc: 'OUTSIDE', user: `other/${otherHost.enrolment}` }),
+    );
+    await jetstream(nats).publish('colonnade.publish.v1.one', JSON.stringify(buildNote('mine')), {
       headers: claimed,
     });
-    await eventually('the event', async () => (await stateOf('one')).waiting === 1);
+    await eventually('the event', async () => (await fetchSubscription('one')).waiting === 1);
     nats.publish('$JS.API.CONSUMER.MSG.NEXT.INBOX_one.one', '1', { reply: 'colonnade.publish.v1.other' });
     await nats.flush();
-    await other.call('POST /events', note('own'));
-    assert.deepEqual(idsOf(await other.receive(1)), ['own']);
+    await otherHost.call('POST /events', buildNote('own'));
+    assert.deepEqual(listIds(await otherHost.receive(1)), ['own']);
     assert.equal((await admin('GET /events?match=other:*')).items.length, 1);
     assert.doesNotMatch((await admin('GET /services')).text, /colk_/u);
   });
@@ -328,42 +346,45 @@ describe('the exchange', { concurrency: 3 }, () => {
         scope: { collections: ['web'], name_prefixes: ['app_'] },
       },
     });
-    const whole = await register('whole', { subscription: { events: ['pillar.created'] } });
+    const unscoped = await register('whole', { subscription: { events: ['pillar.created'] } });
     const shop = { tgt_type: 'collection', collection_id: 'shop' };
     await world.addMaster('east');
     await estate.pillar({ tgt_type: 'root' }, 'app_root', 'canary');
     await estate.pillar(shop, 'hidden', 'canary', true);
     const { pid } = await estate.pillar(shop, 'app_port', 'canary');
-    assert.equal((await admin(`POST /pillars/${pid}/rename`, { name: 'hidden_too' }, ANY)).status, 200);
-    const seen = await scoped.receive(2);
+    assert.equal((await admin(`POST /pillars/${pid}/rename`, { name: 'hidden_too' }, IF_EXISTS)).status, 200);
+    const receivedEvents = await scoped.receive(2);
     assert.deepEqual(
-      seen.map(({ type }) => type),
+      receivedEvents.map(({ type }) => type),
       ['colonnade.pillar.created.v1', 'colonnade.pillar.renamed.v1'],
     );
-    assert.doesNotMatch(JSON.stringify(seen), /hidden|app_root/u);
-    assert.doesNotMatch(JSON.stringify(await whole.receive(3)), /canary/u);
+    assert.doesNotMatch(JSON.stringify(receivedEvents), /hidden|app_root/u);
+    assert.doesNotMatch(JSON.stringify(await unscoped.receive(3)), /canary/u);
   });
 
   test('a full inbox delays no other service and loses nothing; a new subscription starts empty', async () => {
-    const quick = await echo('quick');
+    const quick = await registerEchoService('quick');
     const subscription = { events: ['quick:Note'] };
     const slow = await register('slow', { subscription });
-    const notes = Array.from({ length: 50 }, (_, i) => note(`n${i}`));
+    const notes = Array.from({ length: 50 }, (_, i) => buildNote(`n${i}`));
     await quick.call('POST /events', notes);
-    assert.deepEqual(idsOf(await quick.receive(50)), idsOf(notes));
-    await eventually('a full inbox', async () => (await stateOf('slow')).is_full);
-    assert.equal((await stateOf('slow')).waiting, 20);
-    await eventually('the others counted', async () => (await stateOf('slow')).waiting_in_streams === 30);
-    assert.ok(Date.parse((await stateOf('slow')).first_expires_at) > Date.now() + 6 * 86_400_000);
+    assert.deepEqual(listIds(await quick.receive(50)), listIds(notes));
+    await eventually('a full inbox', async () => (await fetchSubscription('slow')).is_full);
+    assert.equal((await fetchSubscription('slow')).waiting, 20);
+    await eventually(
+      'the others counted',
+      async () => (await fetchSubscription('slow')).waiting_in_streams === 30,
+    );
+    assert.ok(Date.parse((await fetchSubscription('slow')).first_expires_at) > Date.now() + 6 * 86_400_000);
     assert.match((await admin('GET /health')).text, /The inbox of slow is full/u);
-    assert.equal((await admin('PUT /services/slow', { types: [] }, ANY)).status, 200);
-    assert.deepEqual(idsOf(await slow.receive(50)), idsOf(notes));
-    await quick.call('POST /events', note('old'));
-    await admin('DELETE /services/slow/subscription', undefined, ANY);
+    assert.equal((await admin('PUT /services/slow', { types: [] }, IF_EXISTS)).status, 200);
+    assert.deepEqual(listIds(await slow.receive(50)), listIds(notes));
+    await quick.call('POST /events', buildNote('old'));
+    await admin('DELETE /services/slow/subscription', undefined, IF_EXISTS);
     assert.equal((await slow.call('POST /events/next')).status, 404);
-    await admin('PUT /services/slow/subscription', subscription, ANY);
-    await quick.call('POST /events', note('new'));
-    assert.deepEqual(idsOf(await slow.receive(1)), ['new']);
+    await admin('PUT /services/slow/subscription', subscription, IF_EXISTS);
+    await quick.call('POST /events', buildNote('new'));
+    assert.deepEqual(listIds(await slow.receive(1)), ['new']);
   });
 
   test("the exchange's key gives no access to Colonnade's own NATS", async () => {
@@ -377,46 +398,50 @@ describe('the exchange', { concurrency: 3 }, () => {
   });
 
   test('a subscription is exported and imported with its service', async () => {
-    await echo('exported');
-    const all = await (await world.api.stream('GET', '/export?secrets=omit&format=json', {})).text();
-    const line = all.split('\n').find((one) => one.includes('"exported"')) ?? assert.fail(all);
-    const answer = await admin('POST /import', line.replace('"exported"', '"imported"'), {
+    await registerEchoService('exported');
+    const exportText = await (await world.api.stream('GET', '/export?secrets=omit&format=json', {})).text();
+    const line =
+      exportText.split('\n').find((candidate) => candidate.includes('"exported"')) ?? assert.fail(exportText);
+    const response = await admin('POST /import', line.replace('"exported"', '"imported"'), {
       'content-type': 'application/x-ndjson',
     });
-    assert.deepEqual((await stateOf('imported')).events, ['exported:*'], answer.text);
+    assert.deepEqual((await fetchSubscription('imported')).events, ['exported:*'], response.text);
   });
 
   test('a subscription that cannot work is refused with the reason', async () => {
-    for (const [subscription, why] of [
+    for (const [subscription, expectedDetail] of [
       [{ events: ['order.placed'] }, /write SERVICE:TYPE/u],
       [{ events: ['*.created'] }, /can only end a type/u],
       [{ events: ['*'], webhook: origin.replace('http', 'https') }, /WEBHOOK_ORIGINS/u],
       [{ events: ['*'], webhook: origin.replace('//', '//a:b@') }, /user name or password/u],
     ] as const)
-      assert.match((await admin('POST /services', { id: 'never', types: [], subscription })).detail, why);
+      assert.match(
+        (await admin('POST /services', { id: 'never', types: [], subscription })).detail,
+        expectedDetail,
+      );
   });
 
   test('only the same host can repeat an enrolment, and its key works only for getting tokens', async () => {
     await register('patient', {});
-    const enrol = as((await admin('POST /services/patient/enrolments')).token);
+    const enroll = as((await admin('POST /services/patient/enrolments')).token);
     const secret = 'a'.repeat(32);
-    await enrol('POST /identity/enrol', { secret });
-    const { key } = await enrol('POST /identity/enrol', { secret });
+    await enroll('POST /identity/enrol', { secret });
+    const { key } = await enroll('POST /identity/enrol', { secret });
     for (const body of [{ secret: 'b'.repeat(32) }, undefined])
-      assert.equal((await enrol('POST /identity/enrol', body)).status, 401);
+      assert.equal((await enroll('POST /identity/enrol', body)).status, 401);
     assert.equal((await as(key)('GET /identity')).status, 401);
     const { token } = await as(key)('POST /identity/token');
     assert.equal((await as(token)('GET /identity')).sub, 'service:patient');
   });
 
   test("wrong keys and other hosts do not count against a valid key's rate limit", async () => {
-    const [one, other] = [await register('rated', {}), await register('rated-too', {})];
-    const left = async (key: string) =>
+    const [host, otherHost] = [await register('rated', {}), await register('rated-too', {})];
+    const fetchRemainingQuota = async (key: string) =>
       (await as(key)('POST /identity/token')).headers.get('ratelimit-remaining');
-    await left(one.key);
-    for (const key of [other.key, other.key, `${one.key}0`]) await left(key);
-    assert.equal(await left(one.key), '99999');
-    assert.ok(Number(await left(`${one.key}1`)) < 99_999);
+    await fetchRemainingQuota(host.key);
+    for (const key of [otherHost.key, otherHost.key, `${host.key}0`]) await fetchRemainingQuota(key);
+    assert.equal(await fetchRemainingQuota(host.key), '99999');
+    assert.ok(Number(await fetchRemainingQuota(`${host.key}1`)) < 99_999);
   });
 
   test("a trusted platform's token works as a key, with configured or discovered public keys", async () => {
@@ -425,7 +450,7 @@ describe('the exchange', { concurrency: 3 }, () => {
       new SignJWT({ iss: origin, sub: 'web', aud: 'colonnade', exp: Date.now() / 1000 + 600, ...claims })
         .setProtectedHeader({ alg: 'RS256' })
         .sign(key);
-    const wrong = await Promise.all([
+    const invalidTokens = await Promise.all([
       ...[{ sub: 'db' }, { aud: 'other' }, { iss: 'other' }, { exp: 1 }, { exp: undefined }].map((claims) =>
         sign(claims),
       ),
@@ -441,7 +466,8 @@ describe('the exchange', { concurrency: 3 }, () => {
       const key = prefix + (await sign({}));
       assert.equal((await as(key)('POST /identity/token')).status, 201);
       await (await login('pods', key)).close();
-      for (const token of wrong) assert.equal((await as(prefix + token)('POST /identity/token')).status, 401);
+      for (const token of invalidTokens)
+        assert.equal((await as(prefix + token)('POST /identity/token')).status, 401);
       await admin(`DELETE /services/pods/enrolments/${id}`);
       assert.equal((await as(key)('POST /identity/token')).status, 401);
     }
@@ -464,25 +490,25 @@ test('a generation shows its progress and its cause, and subscribers are told wh
   await world.addMaster('west');
   await writeEstate(world.api).minion('west', 'web-1', []);
   const running = await eventually('the hook', async () => {
-    const now = (await admin('GET /generations/current')).running;
-    return now?.step === 'Run node ready hooks' && now;
+    const current = (await admin('GET /generations/current')).running;
+    return current?.step === 'Run node ready hooks' && current;
   });
   assert.deepEqual([running.minions, running.done], [1, 0]);
   await writeFile(gate.flag, '');
-  const ended = await eventually('its event', async () =>
+  const finishedEvent = await eventually('its event', async () =>
     (await host.receive(1)).find(({ id }) => id === running.id),
   );
-  assert.equal(ended.data.updated_count, 1);
+  assert.equal(finishedEvent.data.updated_count, 1);
   assert.match((await admin(`GET /generations/${running.id}`)).causes[0], /^\w+\.\w+ \S+ at clock \d+$/u);
 });
 
 test("an admin can rerun the hooks for a service's event, even after it has left the stream", async () => {
-  const host = await echo('hooked');
+  const host = await registerEchoService('hooked');
   await using failing = await addHook(
     'external-event',
     '[ "$COLONNADE_EVENT_SERVICE" != hooked ] || { echo "$COLONNADE_EVENT_JSON" > "$FLAG.json"; mv "$FLAG" "$FLAG.done"; }',
   );
-  await host.call('POST /events', { ...note('h'), specversion: '1.0', source: '/eu', region: 'west' });
+  await host.call('POST /events', { ...buildNote('h'), specversion: '1.0', source: '/eu', region: 'west' });
   await eventually('the dead letter', async () =>
     (await readFile(world.stack.hooks.logFile, 'utf8')).includes('dead letter'),
   );
@@ -504,8 +530,8 @@ test("an admin can rerun the hooks for a service's event, even after it has left
     'urn:colonnade:service:hooked#/eu/',
   );
   const gone = await eventually('the end of the copy', async () => {
-    const answer = await admin(`POST /events/${number}/retry-hooks`);
-    return answer.status === 404 && answer;
+    const response = await admin(`POST /events/${number}/retry-hooks`);
+    return response.status === 404 && response;
   });
   assert.match(gone.detail, /expired or was removed to make room/u);
   const { nats, secrets, dir } = world.stack;
@@ -514,8 +540,8 @@ test("an admin can rerun the hooks for a service's event, even after it has left
     COLONNADE_NATS_URL: nats.url,
     COLONNADE_NATS_NKEY_FILE: secrets.busNkeyFiles.operator,
   };
-  const dead = [programOf('colonnade'), 'events', 'dead', '--service', 'hooked', '--json'];
-  const { stdout } = await promisify(execFile)(process.execPath, dead, { env });
+  const deadLetterArgs = [programOf('colonnade'), 'events', 'dead', '--service', 'hooked', '--json'];
+  const { stdout } = await promisify(execFile)(process.execPath, deadLetterArgs, { env });
   const letters = stdout.trim().split('\n');
   assert.ok(
     letters.every((line) => JSON.parse(line).retried_at),
@@ -525,33 +551,33 @@ test("an admin can rerun the hooks for a service's event, even after it has left
 
 test('a scope includes a deleted collection, but not one with the same id elsewhere', async () => {
   const estate = writeEstate(world.api);
-  const remove = async (what: string) =>
-    assert.equal((await admin(`DELETE ${what}`, undefined, ANY)).status, 204);
+  const remove = async (route: string) =>
+    assert.equal((await admin(`DELETE ${route}`, undefined, IF_EXISTS)).status, 204);
   for (const id of ['inside', 'outside']) await estate.collection(id);
-  const host = await echo('behind', {
+  const host = await registerEchoService('behind', {
     events: ['behind:*', 'pillar.*', 'collection.deleted'],
     scope: { collections: ['inside'] },
   });
   // Fill the inbox, so that the events are selected only after the deletions.
   await host.call(
     'POST /events',
-    Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
+    Array.from({ length: 20 }, (_, i) => buildNote(`n${i}`)),
   );
-  await eventually('a full inbox', async () => (await stateOf('behind')).is_full);
+  await eventually('a full inbox', async () => (await fetchSubscription('behind')).is_full);
   for (const top of ['outside', 'inside']) {
     await estate.collection('twig', top);
     await estate.collection('leaf', 'twig');
     const { pid } = await estate.pillar({ tgt_type: 'collection', collection_id: 'leaf' }, top, 'x');
-    for (const what of [`/pillars/${pid}`, '/collections/leaf', '/collections/twig']) await remove(what);
+    for (const route of [`/pillars/${pid}`, '/collections/leaf', '/collections/twig']) await remove(route);
   }
   await estate.collection('leaf', 'outside');
   await remove('/collections/inside');
-  const seen = (await host.receive(21)).slice(20);
-  while (seen.at(-1)?.data.id !== 'inside') seen.push(...(await host.receive(1)));
+  const receivedEvents = (await host.receive(21)).slice(20);
+  while (receivedEvents.at(-1)?.data.id !== 'inside') receivedEvents.push(...(await host.receive(1)));
   assert.deepEqual(
-    seen.map(({ type, data }) => `${type} ${data.id ?? data.name}`),
+    receivedEvents.map(({ type, data }) => `${type} ${data.id ?? data.name}`),
     [
-      ...['created', 'deleted'].map((what) => `colonnade.pillar.${what}.v1 inside`),
+      ...['created', 'deleted'].map((action) => `colonnade.pillar.${action}.v1 inside`),
       ...['leaf', 'twig', 'inside'].map((id) => `colonnade.collection.deleted.v1 ${id}`),
     ],
   );
@@ -560,45 +586,48 @@ test('a scope includes a deleted collection, but not one with the same id elsewh
 test('a subscriber to pillars is told about imports, and about collections that enter or leave its scope', async () => {
   const estate = writeEstate(world.api);
   const move = async (id: string, parent_id: string) =>
-    assert.equal((await admin(`PATCH /collections/${id}`, { parent_id }, ANY)).status, 200);
+    assert.equal((await admin(`PATCH /collections/${id}`, { parent_id }, IF_EXISTS)).status, 200);
   const load = async (...records: object[]) => {
     const lines = records.map((record) => JSON.stringify(record)).join('\n');
-    const answer = await admin('POST /import', lines, { 'content-type': 'application/x-ndjson' });
-    assert.equal(answer.status, 200, answer.text);
+    const response = await admin('POST /import', lines, { 'content-type': 'application/x-ndjson' });
+    assert.equal(response.status, 200, response.text);
   };
-  const of = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+  const toCollectionTarget = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
   const pillar = (target: object) => ({ kind: 'pillar', ...target, name: 'loaded', value: 1 });
   for (const id of ['ours', 'theirs']) await estate.collection(id);
   for (const id of ['shelf', 'box']) await estate.collection(id, 'ours');
   await estate.collection('bag', 'box');
-  const host = await echo('keeper', { events: ['keeper:*', 'pillar.*'], scope: { collections: ['ours'] } });
+  const host = await registerEchoService('keeper', {
+    events: ['keeper:*', 'pillar.*'],
+    scope: { collections: ['ours'] },
+  });
   const everything = await register('unscoped', { subscription: { events: ['pillar.*'] } });
   // Fill the inbox, so that the events are selected only after the last move.
   await host.call(
     'POST /events',
-    Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
+    Array.from({ length: 20 }, (_, i) => buildNote(`n${i}`)),
   );
-  await eventually('a full inbox', async () => (await stateOf('keeper')).is_full);
+  await eventually('a full inbox', async () => (await fetchSubscription('keeper')).is_full);
   await load(pillar({ tgt_type: 'root' }));
-  await load(pillar(of('bag')), pillar(of('theirs')));
+  await load(pillar(toCollectionTarget('bag')), pillar(toCollectionTarget('theirs')));
   await move('box', 'shelf');
   await move('box', 'theirs');
-  await estate.pillar(of('bag'), 'while_away', 1n);
+  await estate.pillar(toCollectionTarget('bag'), 'while_away', 1n);
   await load({ kind: 'collection', id: 'box', name: 'box', parent_id: 'ours' });
-  await estate.pillar(of('bag'), 'back', 1n);
+  await estate.pillar(toCollectionTarget('bag'), 'back', 1n);
   await load({ kind: 'collection', id: 'box', name: 'box', parent_id: 'theirs' });
-  const seen = (await host.receive(25)).slice(20);
+  const receivedEvents = (await host.receive(25)).slice(20);
   assert.deepEqual(
-    seen.map(({ type }) => type.split('.').slice(1, 3).join('.')),
+    receivedEvents.map(({ type }) => type.split('.').slice(1, 3).join('.')),
     ['estate.imported', 'collection.updated', 'collection.updated', 'pillar.created', 'collection.updated'],
   );
-  const [imported, left, entered, created, leftAgain] = seen.map(({ data }) => data);
+  const [imported, left, entered, created, leftAgain] = receivedEvents.map(({ data }) => data);
   assert.deepEqual(Object.keys(imported ?? {}), ['import_id', 'scopes']);
   assert.match(String(imported?.scopes), /^collection:bag;[^,]+$/u);
   assert.deepEqual(left, { id: 'box', from: { parent_id: 'shelf' } });
   assert.deepEqual([entered?.parent_id, created?.name], ['ours', 'back']);
   assert.deepEqual(leftAgain, { id: 'box', from: { parent_id: 'ours' } });
-  assert.doesNotMatch(JSON.stringify(seen), /theirs|while_away/u);
+  assert.doesNotMatch(JSON.stringify(receivedEvents), /theirs|while_away/u);
   assert.deepEqual(
     (await everything.receive(4)).map(({ type }) => type.split('.')[1]),
     ['estate', 'estate', 'pillar', 'pillar'],
@@ -608,30 +637,30 @@ test('a subscriber to pillars is told about imports, and about collections that 
 describe('a small stream', () => {
   const CAPACITY = 512 * 1024;
   const data = 'x'.repeat(CAPACITY / 32);
-  const large = (id: string) => ({ ...note(id), data });
+  const buildLargeEvent = (id: string) => ({ ...buildNote(id), data });
   /** Publishes enough events to fill the stream `times` over, while the service receives them. */
   const passThrough = async (host: Host, times: number) => {
     const ids = Array.from({ length: 32 * times }, (_, i) => `${times}-${i}`);
     // A publisher waits only a few seconds for space, so the subscriber's job must already be running.
-    await host.call('POST /events', note('first'));
-    await eventually('the first event', async () => (await stateOf(host.id)).waiting === 1);
+    await host.call('POST /events', buildNote('first'));
+    await eventually('the first event', async () => (await fetchSubscription(host.id)).waiting === 1);
     const publish = async () => {
-      for (let at = 0; at < ids.length; at += 4) {
-        const answer = await host.call('POST /events', ids.slice(at, at + 4).map(large));
-        assert.equal(answer.status, 201, answer.text);
+      for (let offset = 0; offset < ids.length; offset += 4) {
+        const response = await host.call('POST /events', ids.slice(offset, offset + 4).map(buildLargeEvent));
+        assert.equal(response.status, 201, response.text);
       }
     };
-    const [got] = await Promise.all([host.receive(ids.length + 1), publish()]);
-    assert.deepEqual(idsOf(got).sort(), [...ids, 'first'].sort());
+    const [receivedEvents] = await Promise.all([host.receive(ids.length + 1), publish()]);
+    assert.deepEqual(listIds(receivedEvents).sort(), [...ids, 'first'].sort());
   };
   /** Fills the inbox of a new subscriber, which receives nothing until the test says so. */
   const fillInbox = async (id: string) => {
-    const host = await echo(id);
+    const host = await registerEchoService(id);
     await host.call(
       'POST /events',
-      Array.from({ length: 20 }, (_, i) => note(`n${i}`)),
+      Array.from({ length: 20 }, (_, i) => buildNote(`n${i}`)),
     );
-    await eventually('a full inbox', async () => (await stateOf(id)).is_full);
+    await eventually('a full inbox', async () => (await fetchSubscription(id)).is_full);
     return host;
   };
   before(() =>
@@ -639,15 +668,15 @@ describe('a small stream', () => {
   );
 
   test('carries ten times its capacity without refusing a publisher or losing an event', async () => {
-    await passThrough(await echo('flow'), 10);
+    await passThrough(await registerEchoService('flow'), 10);
   });
 
   test('refuses only the service whose subscriber is offline, and that subscriber gets every accepted event', async () => {
-    const [away, other] = [await fillInbox('away'), await echo('steady')];
+    const [stalledHost, steadyHost] = [await fillInbox('away'), await registerEchoService('steady')];
     const accepted: string[] = [];
     for (;;) {
       const id = `a${accepted.length}`;
-      const { status, detail } = await away.call('POST /events', large(id));
+      const { status, detail } = await stalledHost.call('POST /events', buildLargeEvent(id));
       if (status !== 201) {
         assert.match(detail, /EVENTS_EXTERNAL is full for away: the subscriber away .*EVENTS_MAX_MIB/u);
         break;
@@ -658,17 +687,23 @@ describe('a small stream', () => {
       headers: { authorization: `Bearer ${world.stack.secrets.adminToken}` },
     });
     assert.match(await metrics.text(), /service_events_total\{outcome="stream_full"/u);
-    await passThrough(other, 1);
-    assert.equal((await stateOf('away')).waiting_in_streams, accepted.length);
-    const got = await away.receive(20 + accepted.length);
-    assert.equal((await away.call('POST /events', large('last'))).status, 201);
-    assert.deepEqual(idsOf([...got, ...(await away.receive(1))]).slice(20), [...accepted, 'last']);
+    await passThrough(steadyHost, 1);
+    assert.equal((await fetchSubscription('away')).waiting_in_streams, accepted.length);
+    const receivedEvents = await stalledHost.receive(20 + accepted.length);
+    assert.equal((await stalledHost.call('POST /events', buildLargeEvent('last'))).status, 201);
+    assert.deepEqual(listIds([...receivedEvents, ...(await stalledHost.receive(1))]).slice(20), [
+      ...accepted,
+      'last',
+    ]);
   });
 
   test('a manual purge shows up as a gap in an inbox that was behind', async () => {
     const host = await fillInbox('purged');
-    await host.call('POST /events', [note('gone'), note('gone-too')]);
-    await eventually('both counted', async () => (await stateOf('purged')).waiting_in_streams === 2);
+    await host.call('POST /events', [buildNote('gone'), buildNote('gone-too')]);
+    await eventually(
+      'both counted',
+      async () => (await fetchSubscription('purged')).waiting_in_streams === 2,
+    );
     await withStreams('pillar-api', (streams) => streams.purge('EVENTS_EXTERNAL'));
     const gap = (await host.receive(21)).at(-1);
     assert.deepEqual([gap?.type, gap?.data.missed_at_most], ['colonnade.subscription.gap.v1', 2]);

@@ -10,13 +10,13 @@ after(() => world[Symbol.asyncDispose]());
 const { stack } = world;
 const { admin, register } = outsideOf(stack);
 
-const echo = (id: string) =>
+const registerEchoService = (id: string) =>
   register(id, {
     types: [{ type: 'order', schema: { type: 'object', required: ['total'] } }],
     subscription: { events: [`${id}:*`] },
   });
-const orders = (count: number) =>
-  Array.from({ length: count }, (_, n) => JSON.stringify({ id: `${n}`, type: 'order', data: { total: n } }));
+const buildOrders = (count: number) =>
+  Array.from({ length: count }, (_, i) => JSON.stringify({ id: `${i}`, type: 'order', data: { total: i } }));
 
 async function publishPlainly(host: Host, messages: readonly string[]): Promise<void> {
   await using nats = await host.login();
@@ -31,8 +31,8 @@ async function countDropped(service: string): Promise<number> {
 }
 
 test('a burst within the rate arrives whole and in order', async () => {
-  const host = await echo('burst');
-  await publishPlainly(host, orders(590));
+  const host = await registerEchoService('burst');
+  await publishPlainly(host, buildOrders(590));
   assert.deepEqual(
     (await host.receive(590)).map(({ data }) => data.total),
     [...Array(590).keys()],
@@ -41,8 +41,8 @@ test('a burst within the rate arrives whole and in order', async () => {
 });
 
 test('beyond the rate, the events received and those reported as dropped add up to those sent', async () => {
-  const host = await echo('flood');
-  await publishPlainly(host, orders(1000));
+  const host = await registerEchoService('flood');
+  await publishPlainly(host, buildOrders(1000));
   const received = await host.receive(600);
   const dropped = await eventually('every event to be accounted for', async () => {
     const { waiting } = await admin('GET /services/flood/subscription');
@@ -61,21 +61,21 @@ test('beyond the rate, the events received and those reported as dropped add up 
 });
 
 test('a refused event counts as dropped only if its sender was not told', async () => {
-  const host = await echo('sloppy');
+  const host = await registerEchoService('sloppy');
   const bad = ['{not JSON', '[]', '{"id":"a","type":"other"}', '{"id":"b","type":"order","data":{}}'];
   await using nats = await host.login();
   for (const message of bad) {
-    const answer = await nats.request('colonnade.publish.v1.sloppy', message, { timeout: 60_000 });
-    assert.match(answer.string(), /"error":\{"code":4\d\d/u);
+    const reply = await nats.request('colonnade.publish.v1.sloppy', message, { timeout: 60_000 });
+    assert.match(reply.string(), /"error":\{"code":4\d\d/u);
   }
-  await publishPlainly(host, [...bad, ...orders(1)]);
+  await publishPlainly(host, [...bad, ...buildOrders(1)]);
   await host.receive(1);
   await eventually('four drops', async () => (await countDropped('sloppy')) === 4);
 });
 
 soakTest('a burst that arrives just before pillar-api stops is still stored', async () => {
-  const host = await echo('last');
-  await publishPlainly(host, orders(200));
+  const host = await registerEchoService('last');
+  await publishPlainly(host, buildOrders(200));
   await stack.api.kill('SIGTERM');
   await stack.api.restart();
   assert.equal((await host.receive(200)).length, 200);
@@ -88,7 +88,7 @@ test('a larger burst arrives whole under the default rate', async () => {
     types: [{ type: 'order' }],
     subscription: { events: ['bulk:*'] },
   });
-  await publishPlainly(host, orders(2000));
+  await publishPlainly(host, buildOrders(2000));
   const countWaiting = async () => (await outside.admin('GET /services/bulk/subscription')).waiting;
   await eventually('every event', async () => (await countWaiting()) === 2000);
 });

@@ -24,12 +24,12 @@ const shop = await register('shop', { types, subscription: { events: ['shop:*'] 
 const isUndelivered = async () => (await admin('GET /health')).text.includes('No pillar-api delivers events');
 
 test('a burst of events with schemas gets neither them nor a pillar write refused', async () => {
-  const hosts = await Promise.all([1, 2, 3, 4, 5].map((n) => register(`burst${n}`, { types })));
+  const hosts = await Promise.all([1, 2, 3, 4, 5].map((i) => register(`burst${i}`, { types })));
   await admin('PUT /review', { enabled: true });
   const saved = await admin('PUT /schemas/root:sums', { schema }, { 'if-none-match': '*' });
   assert.equal(saved.status, 201, saved.text);
   const burst = hosts.flatMap((host) =>
-    Array.from({ length: 24 }, (_, n) => host.call('POST /events', order(`${n}`))),
+    Array.from({ length: 24 }, (_, i) => host.call('POST /events', order(`${i}`))),
   );
   const write = admin('POST /pillars', {
     tgt_type: 'root',
@@ -56,14 +56,14 @@ test('the events role accepts, counts and delivers events, and serves nothing el
   for (let batch = 0; batch < 20; batch += 1) {
     const { status, text } = await call(
       'POST /events',
-      Array.from({ length: 100 }, (_, n) => order(`${batch}-${n}`)),
+      Array.from({ length: 100 }, (_, i) => order(`${batch}-${i}`)),
     );
     assert.equal(status, 201, text);
   }
-  const wrong = { id: 'wrong', type: 'order', data: {} };
-  assert.equal((await call('POST /events', [order('beside'), wrong])).status, 422);
+  const invalidEvent = { id: 'wrong', type: 'order', data: {} };
+  assert.equal((await call('POST /events', [order('beside'), invalidEvent])).status, 422);
   await using nats = await shop.login();
-  for (const event of [order('over-nats'), wrong])
+  for (const event of [order('over-nats'), invalidEvent])
     await nats.request('colonnade.publish.v1.shop', JSON.stringify(event), { timeout: 60_000 });
   assert.equal((await shop.receive(2002)).length, 2002);
   assert.equal((await call('POST /events/next', {})).status, 200);

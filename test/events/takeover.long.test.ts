@@ -15,20 +15,20 @@ import { eventually } from './patience.ts';
 import { outsideOf } from './world.ts';
 
 const env = { RELAY_LEASE_MS: '4000', DELIVERY_ATTEMPTS_S: '1', REQUESTS_BURST: '100000' };
-const NAMES = Array.from({ length: 100 }, (_, at) => `reader-${at}`);
+const NAMES = Array.from({ length: 100 }, (_, index) => `reader-${index}`);
 /** One subscriber in each group. */
 const READERS = GROUPS.map((group) => NAMES.find((name) => groupOf(name) === group) ?? assert.fail());
 const GAP = 'colonnade.subscription.gap.v1';
 
-type Company = Awaited<ReturnType<typeof startCompany>>;
+type Fixture = Awaited<ReturnType<typeof startFixture>>;
 
 /** Starts a stack whose own pillar-api delivers nothing, with a stream so small that it must be trimmed all the time. */
-async function startCompany(owned: AsyncDisposableStack) {
-  const { stack } = owned.use(
+async function startFixture(resources: AsyncDisposableStack) {
+  const { stack } = resources.use(
     await stackForTests({ exchangePort: 0, mergers: 0, env: { ...env, API_ROLE: 'api' } }),
   );
   const outside = outsideOf(stack);
-  const nats = owned.use(await connectToInboxes(stack));
+  const nats = resources.use(await connectToInboxes(stack));
   await outside.withStreams('provisioner', (streams) =>
     streams.update('EVENTS_EXTERNAL', { max_bytes: 64 * 1024 }),
   );
@@ -49,16 +49,16 @@ async function startCompany(owned: AsyncDisposableStack) {
   /** Lists the first copy of each event in an inbox, and any gaps. */
   const readInbox = async (id: string): Promise<string[]> => {
     const range = { limit: 500, subject: `colonnade.inbox.v1.${id}.event` };
-    const found = new Set<string>();
+    const eventIds = new Set<string>();
     for (let afterSeq: number | undefined = 0; afterSeq !== undefined; ) {
       const page = await readStream(nats, `INBOX_${id}`, { ...range, from: { afterSeq } });
       for (const event of page.map(({ payload }) => JSON.parse(Buffer.from(payload).toString())))
-        found.add(event.type === GAP ? GAP : event.id);
+        eventIds.add(event.type === GAP ? GAP : event.id);
       afterSeq = page.at(-1)?.seq;
     }
-    return [...found];
+    return [...eventIds];
   };
-  const untilIn = (id: string, event: string) =>
+  const waitForEvent = (id: string, event: string) =>
     eventually(`${event} in the inbox of ${id}`, async () => (await readInbox(id)).includes(event));
   return {
     ...outside,
@@ -66,18 +66,18 @@ async function startCompany(owned: AsyncDisposableStack) {
     sent,
     publish,
     readInbox,
-    untilIn,
-    start: async (root?: string) => owned.use(await startDeliverer(stack, env, root)),
+    untilIn: waitForEvent,
+    start: async (root?: string) => resources.use(await startDeliverer(stack, env, root)),
     /** Waits until every reader has an event that has yet to be published. */
     async untilFlowing() {
       const next = `n${sent.length + 1}`;
-      for (const id of READERS) await untilIn(id, next);
+      for (const id of READERS) await waitForEvent(id, next);
     },
   };
 }
 
 /** Publishes throughout `work`, and then checks that every event has entered every inbox in order. */
-async function underLoad({ publish, sent, untilIn, readInbox }: Company, work: () => Promise<void>) {
+async function runUnderLoad({ publish, sent, untilIn, readInbox }: Fixture, work: () => Promise<void>) {
   let isDone = false;
   const keepPublishing = async () => {
     while (!isDone || sent.length < 100) await publish().then(() => sleep(150));
@@ -93,11 +93,11 @@ async function underLoad({ publish, sent, untilIn, readInbox }: Company, work: (
   assert.deepEqual(await readInbox('bystander'), []);
 }
 
-async function untilBalanced(...processes: ServiceProcess[]) {
-  for (const one of processes)
+async function waitUntilBalanced(...processes: ServiceProcess[]) {
+  for (const deliverer of processes)
     await eventually(
       'an even share of the groups',
-      async () => (await sumSeries(one, 'delivery_groups')) === GROUPS.length / processes.length,
+      async () => (await sumSeries(deliverer, 'delivery_groups')) === GROUPS.length / processes.length,
     );
 }
 
@@ -115,89 +115,93 @@ async function freeze({ storePath }: Stack, victim: ServiceProcess): Promise<Asy
 }
 
 /** Changes a pattern, and freezes and then kills `victim`. */
-async function disturb(company: Company, survivor: ServiceProcess, victim: ServiceProcess) {
-  const { admin, sent, untilFlowing } = company;
-  await untilBalanced(survivor, victim);
+async function injectFaults(fixture: Fixture, survivor: ServiceProcess, victim: ServiceProcess) {
+  const { admin, sent, untilFlowing } = fixture;
+  await waitUntilBalanced(survivor, victim);
   await untilFlowing();
-  for (const one of [survivor, victim])
-    await eventually('deliveries by both', async () => (await sumSeries(one, 'events_delivered_total')) > 0);
+  for (const deliverer of [survivor, victim])
+    await eventually(
+      'deliveries by both',
+      async () => (await sumSeries(deliverer, 'events_delivered_total')) > 0,
+    );
   await admin('PUT /services/fickle/subscription', { events: ['shop:*'] }, { 'if-match': '*' });
-  const firstOwed = sent.length + 1;
+  const firstExpected = sent.length + 1;
   {
-    await using _frozen = await freeze(company.stack, victim);
+    await using _frozen = await freeze(fixture.stack, victim);
     await untilFlowing();
   }
-  await untilBalanced(survivor, victim);
+  await waitUntilBalanced(survivor, victim);
   await untilFlowing();
   await victim.kill('SIGKILL');
   await untilFlowing();
-  const owed = sent.slice(firstOwed);
-  await company.untilIn('fickle', owed.at(-1) ?? '');
+  const expectedIds = sent.slice(firstExpected);
+  await fixture.untilIn('fickle', expectedIds.at(-1) ?? '');
   assert.deepEqual(
-    (await company.readInbox('fickle')).filter((id) => owed.includes(id)),
-    owed,
+    (await fixture.readInbox('fickle')).filter((id) => expectedIds.includes(id)),
+    expectedIds,
   );
 }
 
 test('two processes share the subscribers, and freezing or killing one loses nothing and keeps the order', async (t) => {
-  await using owned = new AsyncDisposableStack();
-  const company = await startCompany(owned);
-  const [survivor, victim] = await Promise.all([company.start(), company.start()]);
-  await underLoad(company, () => disturb(company, survivor, victim));
+  await using resources = new AsyncDisposableStack();
+  const fixture = await startFixture(resources);
+  const [survivor, victim] = await Promise.all([fixture.start(), fixture.start()]);
+  await runUnderLoad(fixture, () => injectFaults(fixture, survivor, victim));
 
   await t.test('an event that is never acknowledged becomes a dead letter', async () => {
-    const host = await company.register('careless', { subscription: { events: ['shop:note'] } });
-    await company.publish();
+    const host = await fixture.register('careless', { subscription: { events: ['shop:note'] } });
+    await fixture.publish();
     await eventually('the dead letter', async () => {
       await host.call('POST /events/next', { wait_s: 1 });
       return (await sumSeries(survivor, 'events_dead_total{subscriber="careless"')) > 0;
     });
-    assert.equal((await company.admin('GET /services/careless/subscription')).dead_letters, 1);
+    assert.equal((await fixture.admin('GET /services/careless/subscription')).dead_letters, 1);
   });
 
   await t.test('purging an event before the scan has read it gives a gap', async () => {
     {
-      await using _frozen = await freeze(company.stack, survivor);
-      await company.publish();
-      await company.withStreams('pillar-api', (streams) => streams.purge('EVENTS_EXTERNAL'));
+      await using _frozen = await freeze(fixture.stack, survivor);
+      await fixture.publish();
+      await fixture.withStreams('pillar-api', (streams) => streams.purge('EVENTS_EXTERNAL'));
     }
-    for (const id of READERS) await company.untilIn(id, GAP);
+    for (const id of READERS) await fixture.untilIn(id, GAP);
   });
 
   await t.test('a recreated stream gives a gap, and is then read from its start', async () => {
-    await company.register('newcomer', { subscription: { events: ['shop:note'] } });
-    await company.publish();
-    await company.untilIn('newcomer', company.sent.at(-1) ?? '');
-    const { stack, withStreams } = company;
+    await fixture.register('newcomer', { subscription: { events: ['shop:note'] } });
+    await fixture.publish();
+    await fixture.untilIn('newcomer', fixture.sent.at(-1) ?? '');
+    const { stack, withStreams } = fixture;
     const { config } = await withStreams('provisioner', (streams) => streams.info('EVENTS_EXTERNAL'));
     await stack.nats.kill('SIGKILL');
     for await (const folder of glob(`nats/**/streams/${config.name}`, { cwd: stack.dir }))
       await rm(path.join(stack.dir, folder), { recursive: true });
     await stack.nats.restart();
     await withStreams('provisioner', (streams) => streams.add(config));
-    await company.publish();
-    const [before, after = ''] = company.sent.slice(-2);
-    await company.untilIn('newcomer', after);
-    assert.deepEqual(await company.readInbox('newcomer'), [before, GAP, after]);
+    await fixture.publish();
+    const [before, after = ''] = fixture.sent.slice(-2);
+    await fixture.untilIn('newcomer', after);
+    assert.deepEqual(await fixture.readInbox('newcomer'), [before, GAP, after]);
   });
 });
 
 soakTest('an upgrade from 0.5.0 and a rollback under load lose nothing and keep the order', async () => {
   const release = await installRelease(RELEASES['0.5']);
-  await using owned = new AsyncDisposableStack();
-  const company = await startCompany(owned);
-  const old = await company.start(release);
-  await underLoad(company, async () => {
-    await company.untilFlowing();
-    const [survivor, victim] = await Promise.all([company.start(), company.start()]);
-    await company.untilFlowing();
-    for (const one of [survivor, victim]) assert.equal(await sumSeries(one, 'delivery_groups'), 0);
+  await using resources = new AsyncDisposableStack();
+  const fixture = await startFixture(resources);
+  const old = await fixture.start(release);
+  await runUnderLoad(fixture, async () => {
+    await fixture.untilFlowing();
+    const [survivor, victim] = await Promise.all([fixture.start(), fixture.start()]);
+    await fixture.untilFlowing();
+    for (const deliverer of [survivor, victim])
+      assert.equal(await sumSeries(deliverer, 'delivery_groups'), 0);
     await old.kill('SIGTERM');
-    await disturb(company, survivor, victim);
+    await injectFaults(fixture, survivor, victim);
     await old.restart();
-    await company.untilFlowing();
-    await untilBalanced(survivor);
+    await fixture.untilFlowing();
+    await waitUntilBalanced(survivor);
     await survivor.kill('SIGTERM');
-    await company.untilFlowing();
+    await fixture.untilFlowing();
   });
 });

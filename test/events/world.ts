@@ -7,23 +7,23 @@ import { eventually } from './patience.ts';
 
 export type Outside = ReturnType<typeof outsideOf>;
 export type Host = Awaited<ReturnType<Outside['register']>>;
-type Received = { id: string; type: string; data: Record<string, unknown> } & Record<string, unknown>;
+type ReceivedEvent = { id: string; type: string; data: Record<string, unknown> } & Record<string, unknown>;
 
 /** Helpers for acting as an admin or an outside service on a stack that has an exchange. */
 export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
-  const as =
+  const withToken =
     (token: string) =>
     async (request: string, body?: unknown, headers: object = {}) => {
       const [method, path] = request.split(' ') as [string, string];
-      const answer = await fetch(stack.api.url + path, {
+      const response = await fetch(stack.api.url + path, {
         method,
         headers: { authorization: `Bearer ${token}`, 'content-type': 'application/json', ...headers },
         body: typeof body === 'string' || body instanceof Uint8Array ? body : JSON.stringify(body),
       });
-      const text = await answer.text();
-      return { ...JSON.parse(text || '{}'), status: answer.status, headers: answer.headers, text };
+      const text = await response.text();
+      return { ...JSON.parse(text || '{}'), status: response.status, headers: response.headers, text };
     };
-  const admin = as(stack.secrets.adminToken);
+  const admin = withToken(stack.secrets.adminToken);
   const login = (user: string, pass: string) =>
     connect({
       servers: exchange.servers ?? stack.exchange?.url ?? assert.fail('no exchange'),
@@ -36,16 +36,16 @@ export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
     });
   /** Registers a service and enrolls one host with a key. */
   const register = async (id: string, fields: { types?: object[]; subscription?: object }) => {
-    const made = await admin('POST /services', { id, types: [], ...fields });
-    assert.equal(made.status, 201, made.text);
-    const once = await admin(`POST /services/${id}/enrolments`);
-    const { key, token } = await as(once.token)('POST /identity/enrol', {
+    const response = await admin('POST /services', { id, types: [], ...fields });
+    assert.equal(response.status, 201, response.text);
+    const enrollment = await admin(`POST /services/${id}/enrolments`);
+    const { key, token } = await withToken(enrollment.token)('POST /identity/enrol', {
       secret: randomBytes(32).toString('hex'),
     });
-    const call = as(token);
+    const call = withToken(token);
     /** Pulls and acknowledges events until at least `count` distinct ones have arrived. */
     const receive = async (count: number) => {
-      const events = new Map<string, Received>();
+      const events = new Map<string, ReceivedEvent>();
       await eventually(`${count} events for ${id}`, async () => {
         const { items = [] } = await call('POST /events/next', { limit: 100, wait_s: 1 });
         for (const { event } of items) events.set(`${event.source} ${event.id}`, event);
@@ -61,7 +61,7 @@ export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
       url: stack.api.url,
       key: String(key),
       token: String(token),
-      enrolment: String(once.id),
+      enrolment: String(enrollment.id),
       call,
       receive,
       login: () => login(id, key),
@@ -79,5 +79,5 @@ export function outsideOf(stack: Stack, exchange: ConnectionOptions = {}) {
     });
     return await work((await jetstreamManager(nats, { checkAPI: false })).streams);
   };
-  return { as, admin, login, register, withStreams };
+  return { as: withToken, admin, login, register, withStreams };
 }

@@ -2,9 +2,9 @@
 import type { ApiClient } from '@colonnade/embedded';
 import { toPlain, type Value } from '@colonnade/value';
 
-const root = (name: string, value: unknown) => ({ kind: 'pillar', tgt_type: 'root', name, value });
-const ofShop = (name: string, is_secret: boolean) => ({
-  ...root(name, 'one'),
+const buildRootPillar = (name: string, value: unknown) => ({ kind: 'pillar', tgt_type: 'root', name, value });
+const buildShopPillar = (name: string, is_secret: boolean) => ({
+  ...buildRootPillar(name, 'one'),
   tgt_type: 'collection',
   collection_id: 'shop',
   is_secret,
@@ -28,12 +28,12 @@ const ESTATE = [
   { kind: 'template', id: 'deploy', name: 'Deploy', schema: SCHEMA },
   { kind: 'service', id: 'shop', types: [{ type: 'order.placed' }] },
   ...['billing', 'cmdb'].map((id) => ({ kind: 'service', id, types: [] })),
-  ...[root('motd', 'one'), ofShop('vhosts', false)],
-  ...['db_password', 'tls_key', 'db'].map((name) => ofShop(name, true)),
+  ...[buildRootPillar('motd', 'one'), buildShopPillar('vhosts', false)],
+  ...['db_password', 'tls_key', 'db'].map((name) => buildShopPillar(name, true)),
 ];
 
 const NOW = new Date().toISOString().replace('Z', '000Z');
-const kubeEvent = (auditID: string) =>
+const buildKubeEvent = (auditID: string) =>
   JSON.stringify({
     apiVersion: 'audit.k8s.io/v1',
     kind: 'Event',
@@ -48,10 +48,10 @@ const kubeEvent = (auditID: string) =>
   });
 
 export const FILES: Readonly<Record<string, string>> = {
-  'cp-1.log': kubeEvent('one'),
-  'cp-2.log': kubeEvent('two'),
-  'estate.yaml': JSON.stringify(root('imported', 1)),
-  'estate.jsonl': JSON.stringify(root('imported', 1)),
+  'cp-1.log': buildKubeEvent('one'),
+  'cp-2.log': buildKubeEvent('two'),
+  'estate.yaml': JSON.stringify(buildRootPillar('imported', 1)),
+  'estate.jsonl': JSON.stringify(buildRootPillar('imported', 1)),
   'pillars.csv': 'target,name,value\nroot,imported,1',
   'changes.yaml': '[{op: set, tgt_type: root, name: motd, value: two}]',
   'rule.yaml': '{field: os.name, op: eq, value: Debian}',
@@ -88,11 +88,11 @@ export async function resetEstate(api: ApiClient): Promise<void> {
   const remove = (path: string) => api.send('DELETE', path, undefined, { 'if-match': '*' });
   approver ??= api.call('POST', '/tokens', { sub: 'lead', roles: ['viewer'] });
   const asApprover = { authorization: `Bearer ${((await approver).value as { token: string }).token}` };
-  const overriding = { 'if-match': '*', 'colonnade-reason': 'Reset' };
+  const emergencyHeaders = { 'if-match': '*', 'colonnade-reason': 'Reset' };
   for (const { id } of await list('GET', '/protections'))
-    await api.call('DELETE', `/protections/${id}?emergency=true`, undefined, overriding);
+    await api.call('DELETE', `/protections/${id}?emergency=true`, undefined, emergencyHeaders);
   const proposals = await list('GET', '/proposals');
-  for (const { id, state } of proposals.filter((one) => one.waiting || one.state === 'open'))
+  for (const { id, state } of proposals.filter((proposal) => proposal.waiting || proposal.state === 'open'))
     await api.call(
       'POST',
       `/proposals/${id}/${state === 'open' ? 'close' : 'acknowledge'}`,
@@ -106,7 +106,7 @@ export async function resetEstate(api: ApiClient): Promise<void> {
   for (const path of ['/services', '/collections']) {
     for (const { id } of (await list('GET', path)).reverse()) await remove(`${path}/${id}`);
   }
-  const body = new Blob([ESTATE.map((one) => JSON.stringify(one)).join('\n')]).stream();
+  const body = new Blob([ESTATE.map((record) => JSON.stringify(record)).join('\n')]).stream();
   await (
     await api.stream('POST', '/import', { body, headers: { 'content-type': 'application/x-ndjson' } })
   ).text();
@@ -114,10 +114,13 @@ export async function resetEstate(api: ApiClient): Promise<void> {
 
 /** Publishes event number 1 as the service `shop`. */
 export async function publishEvent(api: ApiClient): Promise<void> {
-  const bearerFrom = async (path: string, headers = {}) => {
+  const fetchBearerHeader = async (path: string, headers = {}) => {
     const { token } = (await api.call('POST', path, {}, headers)).value as { token: string };
     return { authorization: `Bearer ${token}` };
   };
-  const identity = await bearerFrom('/identity/enrol', await bearerFrom('/services/shop/enrolments'));
+  const identity = await fetchBearerHeader(
+    '/identity/enrol',
+    await fetchBearerHeader('/services/shop/enrolments'),
+  );
   await api.call('POST', '/events', { id: '1', type: 'order.placed', data: {} }, identity);
 }

@@ -4,7 +4,7 @@ import { isSoakTest } from '../support/generated-cases.ts';
 
 const COMMANDS = await loadCommands();
 
-function groupOf(example: string) {
+function classifyExample(example: string) {
   if (/^(?:colonnade )?(?:deploy|doctor|backup)\b/u.test(example)) return 'onHosts';
   // The tests in test/newcomer run these examples.
   if (example.startsWith('start ')) return 'inPackage';
@@ -16,13 +16,17 @@ function groupOf(example: string) {
  * A command that sends a single request needs no other test, so the long run uses its first example.
  * packages/cli/test/table.test.ts lists the tests for the other commands. The soak run uses all examples.
  */
-const chosen = COMMANDS.flatMap(({ examples, calls }) =>
+const selectedExamples = COMMANDS.flatMap(({ examples, calls }) =>
   examples
     .map(([line]) => line)
     .filter(
       (line, index) =>
-        isSoakTest || (index === 0 && typeof calls === 'string') || groupOf(line) === 'onHosts',
+        isSoakTest || (index === 0 && typeof calls === 'string') || classifyExample(line) === 'onHosts',
     ),
 );
 
-export const { onHosts = [], withKubernetes = [], onOneStack = [] } = Object.groupBy(chosen, groupOf);
+export const {
+  onHosts = [],
+  withKubernetes = [],
+  onOneStack = [],
+} = Object.groupBy(selectedExamples, classifyExample);

@@ -39,7 +39,7 @@ export async function runForwarding(
     });
   const calls = shell.stdio[3] as Duplex;
   for await (const line of createInterface({ input: calls })) {
-    const { code, stdout, stderr } = await answer(
+    const { code, stdout, stderr } = await handleCall(
       Buffer.from(line, 'base64').toString().split('\0'),
       terminal,
     );
@@ -48,13 +48,15 @@ export async function runForwarding(
   return { code: (await closed)[0] ?? -1, output };
 }
 
-async function answer(
+async function handleCall(
   [mode, cwd = '', stdin = '', count, ...rest]: readonly string[],
   terminal: Terminal,
 ): Promise<Ended> {
-  const words = rest.slice(0, Number(count));
-  const env = Object.fromEntries(rest.slice(words.length, -1).map((one) => one.split(/=(.*)/su, 2)));
-  if (mode === 'pipe') return await runInProcess(words, { env, cwd, stdin });
-  const { code, output } = await runAsOnTerminal(words, { env, cwd, ...terminal });
+  const args = rest.slice(0, Number(count));
+  const env = Object.fromEntries(
+    rest.slice(args.length, -1).map((assignment) => assignment.split(/=(.*)/su, 2)),
+  );
+  if (mode === 'pipe') return await runInProcess(args, { env, cwd, stdin });
+  const { code, output } = await runAsOnTerminal(args, { env, cwd, ...terminal });
   return { code, stdout: output, stderr: '' };
 }

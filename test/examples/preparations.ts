@@ -19,17 +19,18 @@ export const STAND_INS: readonly (readonly [RegExp, string])[] = [
 
 const LOGIN =
   'unset COLONNADE_URL COLONNADE_TOKEN_FILE; c login --profile test --url "$URL" --token-file token';
-const NO_MINION = 'c minion delete salt-east shop-1.example -y';
-const NO_SHOP = `${NO_MINION}; for p in vhosts db_password tls_key db; do c pillar delete $p --collection shop -y; done`;
-const DEFAULTS = 'c template defaults deploy --values values.yaml';
-const END_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
-const NO_REPOSITORY = `c review enable; for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
+const DELETE_MINION = 'c minion delete salt-east shop-1.example -y';
+const CLEAR_SHOP = `${DELETE_MINION}; for p in vhosts db_password tls_key db; do c pillar delete $p --collection shop -y; done`;
+const SET_DEFAULTS = 'c template defaults deploy --values values.yaml';
+const DELETE_TASKS = `for t in $(c task list | jq -r '.items[].id'); do c task state $t cancelled || :; c task delete $t -y; done`;
+const DELETE_REPOSITORIES = `c review enable; for r in $(c repository list | jq -r '.items[].id'); do c repository delete $r -y; done`;
 const PROTECT = 'c protection set prod --collection prod --approver lead --approver deputy';
-const writeHeld = (way: string) => `c pillar create ntp --collection prod --value one --${way} --reason Why`;
+const writeProtectedPillar = (flag: string) =>
+  `c pillar create ntp --collection prod --value one --${flag} --reason Why`;
 const NEWEST_PROPOSAL = `ID=$(c proposal list | jq -r '.items[0].id')`;
 const AS_LEAD = 'COLONNADE_TOKEN_FILE=lead/token';
 const subscribe = (service: string) => `c subscription set ${service} 'pillar.*' --webhook "$SUBSCRIBER"`;
-const until = (line: string) => `until ${line}; do sleep 0.2; done`;
+const retryUntil = (line: string) => `until ${line}; do sleep 0.2; done`;
 
 /** Every line whose pattern matches runs before the example. */
 export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
@@ -43,28 +44,28 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   ],
   [/^events receive/u, "c subscription set shop 'shop:*'; c events publish order.placed --key-file shop/key"],
   [/^events discard/u, 'c pillar set motd --root --value two'],
-  [/^events discard/u, until(`ID=$(c events dead --subscriber billing | jq -er '.items[0].number')`)],
-  [/minion compliance/u, `c minion set salt-east web-1; ${until('c minion diff salt-east web-1')}`],
-  [/^status --expect/u, until('c tls status common-tls')],
-  [/^collection create shop /u, `${NO_SHOP}; c collection delete shop -y`],
+  [/^events discard/u, retryUntil(`ID=$(c events dead --subscriber billing | jq -er '.items[0].number')`)],
+  [/minion compliance/u, `c minion set salt-east web-1; ${retryUntil('c minion diff salt-east web-1')}`],
+  [/^status --expect/u, retryUntil('c tls status common-tls')],
+  [/^collection create shop /u, `${CLEAR_SHOP}; c collection delete shop -y`],
   [/^collection create shop-east/u, 'c collection delete shop-east -y'],
   [/^collection rule delete/u, 'c collection rule set debian --file rule.yaml'],
   [/completion/u, 'mkdir -p ~/.zfunc ~/.config/fish/completions'],
   [/--output-file/u, 'rm estate.yaml tls.key'],
-  [/^generation get/u, until(`ID=$(c generation list | jq -er '.items[0].id')`)],
+  [/^generation get/u, retryUntil(`ID=$(c generation list | jq -er '.items[0].id')`)],
   [/^(?:history|pillar \w+) 0198/u, 'ID=$(c pillar get motd --root | jq -r .pid)'],
-  [/^inventory delete/u, `${NO_MINION}; c inventory send salt-east shop-1.example --file inventory.yaml`],
+  [/^inventory delete/u, `${DELETE_MINION}; c inventory send salt-east shop-1.example --file inventory.yaml`],
   [/^key min-version pillars/u, 'c key rotate pillars; c key rewrap pillars --wait'],
   [/^key min-version identity/u, 'c key rotate identity'],
   [/login/u, 'unset COLONNADE_URL COLONNADE_TOKEN_FILE'],
   [/^(?:logout|profile)/u, LOGIN],
-  [/^master create salt-east/u, `${NO_MINION}; c master delete salt-east -y`],
+  [/^master create salt-east/u, `${DELETE_MINION}; c master delete salt-east -y`],
   [/^master create salt-west/u, 'c master delete salt-west -y'],
   [
     /^master token delete/u,
     `c master token create salt-east; ID=$(c master get salt-east | jq -r '.token_ids[0]')`,
   ],
-  [/^minion diff|node-ready --master/u, until('c minion diff salt-east shop-1.example')],
+  [/^minion diff|node-ready --master/u, retryUntil('c minion diff salt-east shop-1.example')],
   [/pillar create motd/u, 'c pillar delete motd --root -y'],
   [/pillar create vhosts/u, 'c pillar delete vhosts --collection shop -y'],
   [/pillar create db_password/u, 'c pillar delete db_password --collection shop -y'],
@@ -81,7 +82,7 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^pillar seal/u, 'c pillar unseal db_password --collection shop -y'],
   [/^pillar rotate/u, 'c pillar create cache --root --generate password'],
   [/^ca rotate/u, `c ca create internal --names '*.svc.example' || :`],
-  [/^(?:repository|review disable|pull|plan|apply)/u, NO_REPOSITORY],
+  [/^(?:repository|review disable|pull|plan|apply)/u, DELETE_REPOSITORIES],
   [/^(?:repository (?!create)|pull|plan|apply)/u, 'c repository create main --env staging'],
   [/^repository untrust/u, 'c repository trust main --ci estate-plan --may plan'],
   [/^(?:pull|plan|apply)/u, 'rm -rf estate; c pull estate --repository main'],
@@ -92,8 +93,8 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
     'c review enable; c collection create prod; c token create lead --role viewer --save lead',
   ],
   [/^(?:protection (?!set)|proposal)/u, PROTECT],
-  [/^proposal (?:get|approve|apply|close)/u, `${writeHeld('propose')} || :; ${NEWEST_PROPOSAL}`],
-  [/^proposal acknowledge/u, `${writeHeld('emergency')}; ${NEWEST_PROPOSAL}`],
+  [/^proposal (?:get|approve|apply|close)/u, `${writeProtectedPillar('propose')} || :; ${NEWEST_PROPOSAL}`],
+  [/^proposal acknowledge/u, `${writeProtectedPillar('emergency')}; ${NEWEST_PROPOSAL}`],
   [/^proposal apply/u, `${AS_LEAD} c proposal approve $ID -y`],
   [/^proposal (?:approve|acknowledge)/u, `export ${AS_LEAD}`],
   [
@@ -114,8 +115,8 @@ export const PREPARATIONS: readonly (readonly [RegExp, string])[] = [
   [/^task \w+ 0198/u, 'ID=$(c task create deploy --minion salt-east/shop-1.example | jq -r .id)'],
   [/^task (?:token|state \S+ succeeded)/u, 'c task state $ID running'],
   [/^task delete/u, 'c task state $ID cancelled'],
-  [/--(?:remove|default) version/u, DEFAULTS],
-  [/^template (?:create|delete)/u, END_TASKS],
+  [/--(?:remove|default) version/u, SET_DEFAULTS],
+  [/^template (?:create|delete)/u, DELETE_TASKS],
   [/^template create/u, 'c template delete deploy -y'],
   [/^(?:technique (?!init)|directive|rule)/u, 'c technique init --repository srv/policies'],
   [

@@ -21,14 +21,14 @@ import { startReplicaSet } from '../support/replica-set.ts';
 import { stackForTests } from '../support/stack.ts';
 
 /** Starts Colonnade with an exchange, an issuer, webhooks and a Salt.Box database. */
-export async function startServers(owned: AsyncDisposableStack, dir: string) {
-  const issuer = owned.use(await startOidcIssuer('colonnade'));
-  const webhook = owned.use(await startWebhook());
+export async function startServers(resources: AsyncDisposableStack, dir: string) {
+  const issuer = resources.use(await startOidcIssuer('colonnade'));
+  const webhook = resources.use(await startWebhook());
   // This subscriber refuses every event, to produce dead letters.
-  const subscriber = owned.use(createServer((_request, response) => response.writeHead(500).end()));
+  const subscriber = resources.use(createServer((_request, response) => response.writeHead(500).end()));
   await once(subscriber.listen(0, '127.0.0.1'), 'listening');
   const origin = `http://127.0.0.1:${(subscriber.address() as AddressInfo).port}`;
-  const [mongo = '', mongoOptions = ''] = (await startSaltBox(owned)).split('/?');
+  const [mongo = '', mongoOptions = ''] = (await startSaltBox(resources)).split('/?');
   const ingest = await prepareIngest(dir);
   const env = {
     ...ingest.env,
@@ -40,7 +40,7 @@ export async function startServers(owned: AsyncDisposableStack, dir: string) {
     WEBHOOK_ORIGINS: origin,
     DELIVERY_ATTEMPTS_S: '1',
   };
-  const world = owned.use(await stackForTests({ env, exchangePort: 0 }));
+  const world = resources.use(await stackForTests({ env, exchangePort: 0 }));
   const variables = {
     ...environmentOf(world),
     URL: world.stack.api.url,
@@ -59,19 +59,25 @@ export async function startServers(owned: AsyncDisposableStack, dir: string) {
  * Starts a MongoDB with a small Salt.Box database.
  * @returns its URL
  */
-export async function startSaltBox(owned: AsyncDisposableStack): Promise<string> {
-  const { url } = owned.use(await startReplicaSet({ members: 1 }));
+export async function startSaltBox(resources: AsyncDisposableStack): Promise<string> {
+  const { url } = resources.use(await startReplicaSet({ members: 1 }));
   await using client = new MongoClient(url);
-  const place = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name: 'a' };
+  const pillarKey = { tgt_type: 'root', tgt_id: 'root', pillarenv: 'base', name: 'a' };
   await client
     .db('pillars')
     .collection('pillars')
-    .insertOne({ ...place, value: 1, is_secret: false, created_by: 'ann' });
+    .insertOne({ ...pillarKey, value: 1, is_secret: false, created_by: 'ann' });
   const saltBox = client.db('saltbox');
   const root = await saltBox.collection('minion_collections').insertOne({ slug: 'root', query: {} });
   await saltBox
     .collection('pillars')
-    .insertOne({ ...place, tgt_id: root.insertedId, value: 1, is_secret: false, created_by: { sub: 'ann' } });
+    .insertOne({
+      ...pillarKey,
+      tgt_id: root.insertedId,
+      value: 1,
+      is_secret: false,
+      created_by: { sub: 'ann' },
+    });
   return url;
 }
 
@@ -96,10 +102,10 @@ async function prepareIngest(dir: string) {
 
 /** Adds a Kubernetes cluster in which tls-rotator manages the IngressTLS `common-tls`. */
 export async function addKubernetes(
-  owned: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   { dir, nats, secrets }: Stack,
 ): Promise<void> {
-  const kube = owned.use(await startKube());
+  const kube = resources.use(await startKube());
   await applyManifests(kube.call);
   const cluster = createCluster(kube.call);
   const ca = makeCa(dir, 'ca');
@@ -107,7 +113,7 @@ export async function addKubernetes(
   for (const name of ['ingress', 'shop']) await cluster.namespace(name);
   await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key, 'ca.crt': ca.cert });
   const bus = { NATS_URL: nats.url, NATS_NKEY_SEED: secrets.busNkeys['tls-rotator'].seed };
-  owned.use(await startRotator(await restrictedKubeconfig(kube, dir), bus));
+  resources.use(await startRotator(await restrictedKubeconfig(kube, dir), bus));
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
   await cluster.apply('common-tls', { sourceSecretRef, createIfMissing: true, namespaces: ['shop'] });
   await cluster.until('common-tls', 'Ready', 'True Rotated');

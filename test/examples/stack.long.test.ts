@@ -20,31 +20,31 @@ import { addKubernetes, startServers } from './servers.ts';
 /** Pipes and redirections. */
 const REDIRECTS = /[|<>]/u;
 /** Commands that prompt for more than a "yes" or start an editor. */
-const ASKS = /^colonnade (?:login|.*\bedit\b|pillar (?:create|replace)(?!.*--value))/u;
+const INTERACTIVE_COMMANDS = /^colonnade (?:login|.*\bedit\b|pillar (?:create|replace)(?!.*--value))/u;
 
-const withoutKube = await skipWithoutKube();
+const skipKube = await skipWithoutKube();
 
-const exitCodeOf = (line: string) => (line.includes(' --propose') ? 9 : 0);
+const getExpectedExitCode = (line: string) => (line.includes(' --propose') ? 9 : 0);
 
 describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2_400_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cli: Cli;
   let world: TestStack;
   let variables: Record<string, string>;
-  let clockOfReset = '';
+  let clockAtReset = '';
 
   before(async () => {
-    cli = owned.use(await bundledCli({ EDITOR: 'code' }));
+    cli = resources.use(await bundledCli({ EDITOR: 'code' }));
     await openShell(cli);
     for (const [name, text] of Object.entries(PROGRAMS))
       await writeFile(path.join(cli.dir, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
-    ({ world, variables } = await startServers(owned, cli.dir));
+    ({ world, variables } = await startServers(resources, cli.dir));
     await resetEstate(world.api);
     await publishEvent(world.api);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  function answersFor(example: string) {
+  function getPromptAnswers(example: string) {
     if (example.startsWith('login'))
       return [{ expect: '[Tt]oken.*: ', send: `${world.stack.secrets.adminToken}\r` }];
     if (/^pillar (?:create|replace)(?!.*--value-file)/u.test(example))
@@ -61,32 +61,35 @@ describe('the examples in --help', { skip: await skipWithoutMongod(), timeout: 2
     return home;
   }
 
-  async function type(example: string): Promise<void> {
-    const line = STAND_INS.reduce((text, [made, real]) => text.replace(made, real), commandLine(example));
+  async function runExample(example: string): Promise<void> {
+    const line = STAND_INS.reduce(
+      (text, [placeholder, replacement]) => text.replace(placeholder, replacement),
+      commandLine(example),
+    );
     assert.doesNotMatch(line, /:\/\/[^"]|[ =]\/\w/u, 'a host or a path needs a stand-in in preparations.ts');
     const readClock = async () => (await world.api.stream('GET', '/changes?once=true')).text();
-    if (clockOfReset !== (await readClock())) clockOfReset = await resetEstate(world.api).then(readClock);
-    const first = PREPARATIONS.filter(([pattern]) => pattern.test(example)).map(([, lines]) => lines);
+    if (clockAtReset !== (await readClock())) clockAtReset = await resetEstate(world.api).then(readClock);
+    const setupLines = PREPARATIONS.filter(([pattern]) => pattern.test(example)).map(([, lines]) => lines);
     const cwd = await createHome();
     const options = { cwd, env: { ...cli.env, ...variables, HOME: cwd, XDG_CONFIG_HOME: cwd } };
     const isEndless = ENDLESS.test(example);
-    const lines = [...first, isEndless ? `timeout --foreground 3 ${line}` : line].join('\n');
-    const needsTerminal = isSoakTest || isEndless || ASKS.test(line) || REDIRECTS.test(line);
+    const lines = [...setupLines, isEndless ? `timeout --foreground 3 ${line}` : line].join('\n');
+    const needsTerminal = isSoakTest || isEndless || INTERACTIVE_COMMANDS.test(line) || REDIRECTS.test(line);
     const { code, output } = needsTerminal
       ? await runInTerminal(['bash', '-eo', 'pipefail', '-c', lines], {
           ...options,
-          steps: answersFor(example),
+          steps: getPromptAnswers(example),
         })
       : await runForwarding(lines, options);
-    assert.equal(code, isEndless ? 124 : exitCodeOf(example), output.slice(-800));
+    assert.equal(code, isEndless ? 124 : getExpectedExitCode(example), output.slice(-800));
   }
 
-  for (const example of onOneStack) test(example, () => type(example));
+  for (const example of onOneStack) test(example, () => runExample(example));
 
   // Only the soak run has such examples.
   if (withKubernetes.length === 0) return;
-  describe('with Kubernetes', { skip: withoutKube }, () => {
-    before(() => addKubernetes(owned, world.stack));
-    for (const example of withKubernetes) test(example, () => type(example));
+  describe('with Kubernetes', { skip: skipKube }, () => {
+    before(() => addKubernetes(resources, world.stack));
+    for (const example of withKubernetes) test(example, () => runExample(example));
   });
 });

@@ -16,11 +16,11 @@ import { waitFor } from '../support/wait-for.ts';
 /** Starts NATS in operator mode, with client certificates, account limits and the default max_payload. */
 export async function startCompanyNats(dir: string, owner: AsyncDisposableStack) {
   const ca = await makeAuthority(dir, 'company');
-  const [own, client] = [await ca.issue('nats'), await ca.issue('client')];
+  const [serverCert, client] = [await ca.issue('nats'), await ca.issue('client')];
   const operator = createNatsOperator({ disk_storage: 256 * 1024 ** 2, streams: 12, consumer: 3 });
   const configText = `${operator.configText}
 max_control_line: 16384
-tls { cert_file: "${own.certFile}", key_file: "${own.keyFile}", ca_file: "${ca.certFile}", verify: true, timeout: 30 }
+tls { cert_file: "${serverCert.certFile}", key_file: "${serverCert.keyFile}", ca_file: "${ca.certFile}", verify: true, timeout: 30 }
 `;
   const server = owner.use(await natsForTests({ configText }));
   const url = `tls://localhost:${server.port}`;
@@ -76,8 +76,8 @@ ${serverSettings(await runCommand(command, ['--version'])).join('\n')}
   const start = () => startChild({ command, args: [file], logFile });
   owner.use(superviseServer(await start(), logFile, start));
   await waitFor('Redis', async () => (await readFile(logFile, 'utf8')).includes('Ready to accept'));
-  const admin = owner.adopt(new Redis({ host: '127.0.0.1', port, password: 'company' }), (one) =>
-    one.disconnect(),
+  const admin = owner.adopt(new Redis({ host: '127.0.0.1', port, password: 'company' }), (client) =>
+    client.disconnect(),
   );
   await admin.hset('shop:cart', 'total', '42');
   await admin.function(
@@ -94,8 +94,8 @@ ${serverSettings(await runCommand(command, ['--version'])).join('\n')}
 
 export async function startCompanyMongo(owner: AsyncDisposableStack) {
   const { url } = owner.use(await startReplicaSet({ members: 1, auth: () => true }));
-  await using first = new MongoClient(url);
-  await first.db('admin').command({ createUser: 'dba', pwd: 'company', roles: ['root'] });
+  await using bootstrapClient = new MongoClient(url);
+  await bootstrapClient.db('admin').command({ createUser: 'dba', pwd: 'company', roles: ['root'] });
   const admin = owner.use(new MongoClient(url, { auth: { username: 'dba', password: 'company' } }));
   const pillars = admin.db('shop').collection('pillars');
   await pillars.insertOne({ material: 'marble', price: 42 });

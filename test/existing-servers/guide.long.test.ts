@@ -23,20 +23,21 @@ import { startCompanyMongo, startCompanyNats, startCompanyRedis } from './compan
 
 type Env = Record<string, string>;
 
-const PATIENT = { limitMs: 120_000, everyMs: 500 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
 
 test("Colonnade runs on a company's servers, next to another application", {
   skip: await skipWithoutMongod(),
 }, async (t) => {
   await using owner = new AsyncDisposableStack();
   const dir = owner.use(await tempDir('existing')).path;
-  const at = (name: string) => path.join(dir, name);
-  const save = (name: string, content: string | Buffer) => writeFile(at(name), content, { mode: 0o600 });
-  const run =
+  const resolvePath = (name: string) => path.join(dir, name);
+  const save = (name: string, content: string | Buffer) =>
+    writeFile(resolvePath(name), content, { mode: 0o600 });
+  const createRunner =
     (program: string) =>
     (line: string, env: Env = {}) =>
       runCommand(process.execPath, [program, ...line.split(' ')], { cwd: dir, env: { HOME: dir, ...env } });
-  const [provision, colonnade] = [run(programOf('provision')), run(cliProgram())];
+  const [provision, colonnade] = [createRunner(programOf('provision')), createRunner(cliProgram())];
 
   const nats = await startCompanyNats(dir, owner);
   const redis = await startCompanyRedis(dir, owner);
@@ -45,11 +46,11 @@ test("Colonnade runs on a company's servers, next to another application", {
   const shopBefore = await readShop();
 
   const permissions: Record<string, Permissions> = JSON.parse(await provision('nats-permissions'));
-  for (const [user, own] of Object.entries(permissions))
-    await save(`${user}.creds`, nats.issueCreds(user, own));
+  for (const [user, userPermissions] of Object.entries(permissions))
+    await save(`${user}.creds`, nats.issueCreds(user, userPermissions));
   const natsEnv = (user: string): Env => ({
     NATS_URL: nats.url,
-    NATS_NKEY_SEED_FILE: at(`${user}.creds`),
+    NATS_NKEY_SEED_FILE: resolvePath(`${user}.creds`),
     NATS_CA_FILE: nats.tls.caFile,
     NATS_CERT_FILE: nats.tls.certFile,
     NATS_KEY_FILE: nats.tls.keyFile,
@@ -73,12 +74,12 @@ test("Colonnade runs on a company's servers, next to another application", {
   await provisionStreams({ AUDIT_MAX_MIB: '64', EVENTS_MAX_MIB: '16' });
 
   await colonnade('bus exchange --dir nats');
-  const configText = await readFile(at('nats/exchange-accounts.conf'), 'utf8');
+  const configText = await readFile(resolvePath('nats/exchange-accounts.conf'), 'utf8');
   const exchange = owner.use(await natsForTests({ configText }));
 
   const password = randomBytes(24).toString('hex');
   await save('password', password);
-  const acl = await provision('redis-merger-acl', { REDIS_PASSWORD_FILE: at('password') });
+  const acl = await provision('redis-merger-acl', { REDIS_PASSWORD_FILE: resolvePath('password') });
   await redis.addUser(acl.trim().split(' ').slice(1));
 
   const roles: { createRole: string }[] = JSON.parse(await provision('mongo-roles colonnade'));
@@ -98,20 +99,22 @@ test("Colonnade runs on a company's servers, next to another application", {
       ...storeEnv({ url: `${mongo.url}&authSource=colonnade`, user: name, password }, 'colonnade'),
       HTTP_HOST: '127.0.0.1',
       REQUEST_BUDGET_MS: '30000',
-      BOOTSTRAP_TOKEN_FILE: at('admin-token'),
-      KMS_ROOT_KEY_FILE: at('root-key'),
-      KMS_STATE_DIR: at('kms'),
-      AUDIT_LOG_PATH: at('audit/audit.log'),
-      HOOKS_DIR: at('hooks.d'),
-      HOOKS_STATE_DIR: at('hooks'),
+      BOOTSTRAP_TOKEN_FILE: resolvePath('admin-token'),
+      KMS_ROOT_KEY_FILE: resolvePath('root-key'),
+      KMS_STATE_DIR: resolvePath('kms'),
+      AUDIT_LOG_PATH: resolvePath('audit/audit.log'),
+      HOOKS_DIR: resolvePath('hooks.d'),
+      HOOKS_STATE_DIR: resolvePath('hooks'),
       EXCHANGE_URL: exchange.url,
-      EXCHANGE_KEY_FILE: at('nats/exchange.key'),
+      EXCHANGE_KEY_FILE: resolvePath('nats/exchange.key'),
       REDIS_URL: `redis://127.0.0.1:${redis.port}`,
       REDIS_USER: 'pillar-merger',
-      REDIS_PASSWORD_FILE: at('password'),
+      REDIS_PASSWORD_FILE: resolvePath('password'),
     };
     const portVariable = name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT';
-    services.push(owner.use(await startService({ name, env, portVariable, logFile: at(`${name}.log`) })));
+    services.push(
+      owner.use(await startService({ name, env, portVariable, logFile: resolvePath(`${name}.log`) })),
+    );
   }
   await untilReady(services);
 
@@ -125,21 +128,21 @@ test("Colonnade runs on a company's servers, next to another application", {
       ]),
     ),
     COLONNADE_URL: url,
-    COLONNADE_TOKEN_FILE: at('admin-token'),
+    COLONNADE_TOKEN_FILE: resolvePath('admin-token'),
   };
   const master = await registerMaster(api, 'east', []);
   await redis.addUser([master.redisUser, ...master.redisAclRules]);
   const login = { username: master.redisUser, password: master.redisPassword, token: master.token };
   const bridge = owner.use(connectBridge({ host: '127.0.0.1', port: redis.port, master: 'east', ...login }));
-  const ask = () => bridge.ask({ minionId: 'web', pillarenv: 'auto' });
+  const requestPillar = () => bridge.ask({ minionId: 'web', pillarenv: 'auto' });
   const readPillar = () =>
     waitFor(
       'the pillar',
       async () => {
-        const reply = await ask();
+        const reply = await requestPillar();
         return reply.ok ? (reply.pillar as Record<string, unknown>) : assert.fail(reply.error.message);
       },
-      PATIENT,
+      LONG_WAIT,
     );
   const addSecret = (name: string, value: string) =>
     api.call('POST', '/pillars', {
@@ -160,32 +163,35 @@ test("Colonnade runs on a company's servers, next to another application", {
     const event = await waitFor(
       'the event',
       () => colonnade('events receive --key-file cmdb/key', operator),
-      PATIENT,
+      LONG_WAIT,
     );
     assert.match(event, /pillar\.created/u);
     await waitFor(
       'the record',
-      async () => (await readFile(at('audit/audit.log'), 'utf8')).includes('/pillars'),
-      PATIENT,
+      async () => (await readFile(resolvePath('audit/audit.log'), 'utf8')).includes('/pillars'),
+      LONG_WAIT,
     );
-    assert.match(await waitFor('a good status', () => colonnade('status', operator), PATIENT), /crypto-kms/u);
+    assert.match(
+      await waitFor('a good status', () => colonnade('status', operator), LONG_WAIT),
+      /crypto-kms/u,
+    );
   });
 
   await t.test('large secrets name max_payload as the cause, and arrive once it is raised', async () => {
-    const large = 'x'.repeat(210_000);
-    for (const name of ['a', 'b', 'c', 'd']) await addSecret(name, large);
+    const largeValue = 'x'.repeat(210_000);
+    for (const name of ['a', 'b', 'c', 'd']) await addSecret(name, largeValue);
     await waitFor(
       'the refusal',
       async () => {
-        const reply = await ask();
+        const reply = await requestPillar();
         assert.ok(!reply.ok);
         assert.match(`${reply.error.code} ${reply.error.message}`, /^too_large .*over NATS's max_payload/u);
         return true;
       },
-      PATIENT,
+      LONG_WAIT,
     );
     await nats.restartWith('max_payload: 4MB');
-    assert.equal((await readPillar()).d, large);
+    assert.equal((await readPillar()).d, largeValue);
   });
 
   assert.deepEqual(await readShop(), shopBefore);

@@ -19,12 +19,12 @@ import { type Outcome, runFaults } from './run.ts';
 import { planFaults } from './schedule.ts';
 import type { StoreKind } from './system.ts';
 
-const FAULTS: Record<StoreKind, number> = { sqlite: isSoakTest ? 200 : 12, mongo: 40 };
+const FAULT_COUNTS: Record<StoreKind, number> = { sqlite: isSoakTest ? 200 : 12, mongo: 40 };
 const skip = skipWithoutGo() || (await skipWithout('nats', 'redis'));
 const skipMongo = skip || (await skipWithoutMongod());
 
 async function run(store: StoreKind): Promise<Outcome> {
-  const faults = FAULTS[store];
+  const faults = FAULT_COUNTS[store];
   // The runner shows these lines if the file fails.
   const outcome = await runFaults({
     seed,
@@ -33,10 +33,10 @@ async function run(store: StoreKind): Promise<Outcome> {
     limitMs: Number.POSITIVE_INFINITY,
     report: console.error,
   });
-  const again = `again: npm run faults -- --seed ${seed} --faults ${faults} --store ${store}`;
-  assertNoViolations(outcome.violations, again);
+  const rerunHint = `again: npm run faults -- --seed ${seed} --faults ${faults} --store ${store}`;
+  assertNoViolations(outcome.violations, rerunHint);
   assert.equal(outcome.faults, faults);
-  assert.ok(outcome.operations.ok > 50 && outcome.operations.merges > 50, again);
+  assert.ok(outcome.operations.ok > 50 && outcome.operations.merges > 50, rerunHint);
   return outcome;
 }
 
@@ -55,9 +55,9 @@ describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
 
   describe('the checks, given a tampered copy of the history, report', () => {
     /** Tampers with a copy of the run, and returns the kinds of violations found. */
-    async function kindsAfter(change: (copy: Copy) => void): Promise<Set<string>> {
-      const copy = copyOf(outcome);
-      change(copy);
+    async function findViolationsAfter(tamper: (copy: RunEvidence) => void): Promise<Set<string>> {
+      const copy = copyEvidence(outcome);
+      tamper(copy);
       const { history, truth, events } = copy;
       checkWrites(history, truth);
       checkMerges(history, truth);
@@ -67,19 +67,19 @@ describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
     }
 
     test('nothing if nothing was changed', async () => {
-      assert.deepEqual(await kindsAfter(() => {}), new Set());
+      assert.deepEqual(await findViolationsAfter(() => {}), new Set());
     });
 
     test('a merge that returns an outdated value', async () => {
-      const kinds = await kindsAfter(({ history, truth }) => {
-        const { merge, key, older } = findOlder(history, truth);
+      const kinds = await findViolationsAfter(({ history, truth }) => {
+        const { merge, key, older } = findMergeAfterWrite(history, truth);
         (merge.seen as Map<string, string>).set(key, older);
       });
       assert.deepEqual(kinds, new Set(['stale or partial pillar', 'not linearizable']));
     });
 
     test('a merge that omits a pillar', async () => {
-      const kinds = await kindsAfter(({ history }) => {
+      const kinds = await findViolationsAfter(({ history }) => {
         const merge = history.merges.at(-1) as Merge;
         (merge.seen as Map<string, string>).set('tree tuned', ABSENT);
       });
@@ -87,16 +87,16 @@ describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
     });
 
     test('a merge with an outdated clock', async () => {
-      const kinds = await kindsAfter(({ history }) => {
+      const kinds = await findViolationsAfter(({ history }) => {
         (history.merges.at(-1) as Merge).clock = 1;
       });
       assert.ok(kinds.has('stale pillar'));
     });
 
     test('an acknowledged write that is missing', async () => {
-      const kinds = await kindsAfter(({ history }) => {
+      const kinds = await findViolationsAfter(({ history }) => {
         const write = history.operations.findLast(
-          (o) => o.kind === 'cas' && o.outcome === 'ok' && o.value !== ABSENT,
+          (operation) => operation.kind === 'cas' && operation.outcome === 'ok' && operation.value !== ABSENT,
         );
         assert.ok(write);
         history.operations.push({ ...write, value: 'never-written', expect: write.value });
@@ -105,15 +105,19 @@ describe(`faults with seed ${seed}`, { skip, timeout: 3_600_000 }, () => {
     });
 
     test('a lost event, a duplicate event, and two events in the wrong order', async () => {
-      const pillars = (events: StreamedEvent[]) =>
+      const findLastUpdateIndex = (events: StreamedEvent[]) =>
         events.findLastIndex(({ type }) => type === 'pillar.updated');
-      const lost = await kindsAfter(({ events }) => void events.splice(pillars(events), 1));
+      const lost = await findViolationsAfter(
+        ({ events }) => void events.splice(findLastUpdateIndex(events), 1),
+      );
       assert.deepEqual(lost, new Set(['lost event']));
-      const twice = await kindsAfter(({ events }) => void events.push(events.at(-1) as StreamedEvent));
-      assert.ok(twice.has('event twice'));
-      const swapped = await kindsAfter(({ events }) => {
-        const at = pillars(events);
-        events.splice(at - 1, 2, events[at] as StreamedEvent, events[at - 1] as StreamedEvent);
+      const duplicated = await findViolationsAfter(
+        ({ events }) => void events.push(events.at(-1) as StreamedEvent),
+      );
+      assert.ok(duplicated.has('event twice'));
+      const swapped = await findViolationsAfter(({ events }) => {
+        const index = findLastUpdateIndex(events);
+        events.splice(index - 1, 2, events[index] as StreamedEvent, events[index - 1] as StreamedEvent);
       });
       assert.deepEqual(swapped, new Set(['events out of order']));
     });
@@ -161,26 +165,28 @@ test('a seed always produces the same faults, and covers every kind and target b
   }
 });
 
-type Copy = { history: History; truth: Truth; events: StreamedEvent[] };
+type RunEvidence = { history: History; truth: Truth; events: StreamedEvent[] };
 
-function copyOf({ evidence: { history, truth, events } }: Outcome): Copy {
+function copyEvidence({ evidence: { history, truth, events } }: Outcome): RunEvidence {
   const merges = history.merges.map((merge) => ({ ...merge, seen: new Map(merge.seen) }));
   const operations = [...history.operations];
   return { history: { ...history, merges, operations, violations: [] }, truth, events: [...events] };
 }
 
 /** Finds a merge that saw a register's newer value, and that started too late to overlap the write. */
-function findOlder(history: History, truth: Truth): { merge: Merge; key: string; older: string } {
+function findMergeAfterWrite(history: History, truth: Truth): { merge: Merge; key: string; older: string } {
   const key = 'tree tuned';
   const versions = truth.get(key) ?? [];
   // The final value may have been written after the last merge.
-  for (let at = versions.length - 1; at >= 1; at -= 1) {
-    const id = versions[at]?.id;
-    const known = history.operations.find((o) => o.key === key && o.outcome === 'ok' && o.value === id);
-    if (known === undefined) continue;
+  for (let index = versions.length - 1; index >= 1; index -= 1) {
+    const id = versions[index]?.id;
+    const write = history.operations.find(
+      (operation) => operation.key === key && operation.outcome === 'ok' && operation.value === id,
+    );
+    if (write === undefined) continue;
     // A merge that overlaps the write may legitimately see the older version.
-    const merge = history.merges.findLast(({ seen, call }) => call > known.return && seen.get(key) === id);
-    const older = versions[at - 1]?.id;
+    const merge = history.merges.findLast(({ seen, call }) => call > write.return && seen.get(key) === id);
+    const older = versions[index - 1]?.id;
     if (merge !== undefined && older !== undefined) return { merge, key, older };
   }
   assert.fail('the run changed too little');

@@ -6,24 +6,24 @@ import { skipWithout } from '../support/servers.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const PATIENTLY = { limitMs: 60_000, everyMs: 500 };
+const LONG_WAIT = { limitMs: 60_000, everyMs: 500 };
 
 test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis') }, async (t) => {
-  await using owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('half-broken')).path;
-  let made: FaultyHost | undefined;
+  await using resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('half-broken')).path;
+  let faultyHost: FaultyHost | undefined;
   const stack = await startStack({
     dir,
     report() {},
     mergers: 2,
     async env({ name, index, nats }) {
       if (index !== 1) return { HOST_NAME: name === 'pillar-merger' ? 'b' : 'c' };
-      made ??= owned.use(await createFaultyHost(dir, { nats: [nats.port] }));
-      return made.env;
+      faultyHost ??= resources.use(await createFaultyHost(dir, { nats: [nats.port] }));
+      return faultyHost.env;
     },
   });
-  owned.use(stack);
-  const [host, [faulty, healthy]] = [made, stack.mergers];
+  resources.use(stack);
+  const [host, [faulty, healthy]] = [faultyHost, stack.mergers];
   assert.ok(host && faulty && healthy && stack.secrets.bridgeKey);
   const credentials = await registerMaster(
     createApiClient(stack.api.url, stack.secrets.adminToken),
@@ -33,28 +33,28 @@ test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis'
   await admitMaster(stack.redis, credentials);
   const { redisUser: username, redisPassword: password, master, token } = credentials;
   const login = { host: '127.0.0.1', port: stack.redis.port, username, password, master, token };
-  const bridge = owned.use(connectBridge({ ...login, bridgeKey: stack.secrets.bridgeKey.publicKey }));
-  const ask = async () => {
+  const bridge = resources.use(connectBridge({ ...login, bridgeKey: stack.secrets.bridgeKey.publicKey }));
+  const requestPillar = async () => {
     const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
     return reply.ok ? 'ok' : `${reply.error.code}: ${reply.error.message}`;
   };
   /** Redis serves its waiting readers in turn, so a merger that still reads gets some of these requests. */
-  const untilAllSucceed = () =>
+  const waitUntilAllSucceed = () =>
     waitFor(
       'twenty pillars in a row',
       async () => {
-        for (let count = 0; count < 20; count += 1) assert.equal(await ask(), 'ok');
+        for (let count = 0; count < 20; count += 1) assert.equal(await requestPillar(), 'ok');
         return true;
       },
-      PATIENTLY,
+      LONG_WAIT,
     );
-  await untilAllSucceed();
+  await waitUntilAllSucceed();
 
   await t.test('leaves the requests to the other while it cannot reach NATS, and then returns', async () => {
     const [link] = host.linksTo('nats');
     link?.cut();
     using _healed = { [Symbol.dispose]: () => link?.heal() };
-    await untilAllSucceed();
+    await waitUntilAllSucceed();
     assert.match(await untilStoodDown(faulty), /nats/u);
     link?.heal();
     await untilBack(faulty);
@@ -63,12 +63,12 @@ test('a merger on a half-broken host', { skip: await skipWithout('nats', 'redis'
   await t.test('leaves them to the other while its clock is wrong', async () => {
     await host.setClockAhead(360_000);
     assert.match(await untilStoodDown(faulty), /clock is 3[56]\d s ahead of most other hosts/u);
-    await untilAllSucceed();
+    await waitUntilAllSucceed();
     assert.equal((await fetch(`${healthy.url}/readyz`)).status, 200);
   });
 
   await t.test('takes them again when the other is gone, so that the master learns the cause', async () => {
     await healthy.kill('SIGKILL');
-    assert.match(await ask(), /^expired: .*synchronize the clocks/u);
+    assert.match(await requestPillar(), /^expired: .*synchronize the clocks/u);
   });
 });

@@ -7,10 +7,10 @@ import { type History, violate } from './history.ts';
 import { type Fault, isHandicap, type Step } from './schedule.ts';
 import type { System } from './system.ts';
 
-const START_LIMIT_MS = 60_000;
-const START_AGAIN_MS = 200;
-const NOTICE = { limitMs: 20_000, everyMs: 100 };
-const ELECTION = { limitMs: 60_000, everyMs: 250 };
+const START_TIMEOUT_MS = 60_000;
+const START_RETRY_MS = 200;
+const DETECTION_WAIT = { limitMs: 20_000, everyMs: 100 };
+const ELECTION_WAIT = { limitMs: 60_000, everyMs: 250 };
 const PROBES_IN_A_ROW = 5;
 
 /** Returns true if every minion gets its pillar and the API responds. */
@@ -20,57 +20,63 @@ type Probe = () => Promise<boolean>;
 export async function carryOut(step: Step, system: System, history: History, probe: Probe): Promise<void> {
   await Promise.all(
     step.faults.map((fault) =>
-      isHandicap(fault.kind) ? handicap(fault, system, history, probe) : carryOutOne(fault, system, history),
+      isHandicap(fault.kind)
+        ? injectDegradation(fault, system, history, probe)
+        : injectFault(fault, system, history),
     ),
   );
 }
 
 /** Holds a fault until the affected processes have stood down, and every client is served without them. */
-async function handicap(
+async function injectDegradation(
   { kind, target }: Fault,
   system: System,
   history: History,
   probe: Probe,
 ): Promise<void> {
-  const chosen = system.handicaps.find((one) => one.kind === kind && one.target === target);
-  if (chosen === undefined) throw new Error(`unknown target: ${target}`);
-  const known = history.violations.length;
+  const degradation = system.handicaps.find(
+    (candidate) => candidate.kind === kind && candidate.target === target,
+  );
+  if (degradation === undefined) throw new Error(`unknown target: ${target}`);
+  const previousCount = history.violations.length;
   const isServed = async () => {
     for (let count = 0; count < PROBES_IN_A_ROW; count += 1) if (!(await probe())) return false;
     return (await system.api.send('GET', '/generations')).status === 200;
   };
-  await chosen.begin();
+  await degradation.begin();
   try {
-    await chosen.untilAvoided();
+    await degradation.untilAvoided();
     // Until it is noticed, a wrong clock makes valid grants and tokens look expired.
-    const during = history.violations.splice(known);
-    history.violations.push(...during.filter((one) => kind !== 'skew' || one.kind !== 'wrong refusal'));
-    await waitFor('the clients to be served', isServed, ELECTION);
+    const newViolations = history.violations.splice(previousCount);
+    history.violations.push(
+      ...newViolations.filter((violation) => kind !== 'skew' || violation.kind !== 'wrong refusal'),
+    );
+    await waitFor('the clients to be served', isServed, ELECTION_WAIT);
   } catch (error) {
     violate(history, 'kept taking work', `${kind} ${target}: ${(error as Error).message}`);
   }
-  await chosen.end();
+  await degradation.end();
 }
 
-async function carryOutOne({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
+async function injectFault({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
   if (kind === 'lock') return await holdLock(path.join(system.dir, target), ms);
   if (kind === 'kill-leader' || kind === 'pause-leader')
     return await failOver({ kind, target, ms }, system, history);
-  if (kind === 'vanish') return await vanish(target, system, history);
+  if (kind === 'vanish') return await blackholeLink(target, system, history);
   if (kind === 'obstruct') {
-    const obstacle = found(system.obstacles, target);
+    const obstacle = requireTarget(system.obstacles, target);
     await obstacle.raise();
     await delay(ms);
     return await obstacle.remove();
   }
   if (kind === 'cut' || kind === 'stall') {
-    const link = found(system.links, target);
+    const link = requireTarget(system.links, target);
     if (kind === 'cut') link.cut();
     else link.stall();
     await delay(ms);
     return link.heal();
   }
-  const part = found(system.parts, target);
+  const part = requireTarget(system.parts, target);
   if (kind === 'pause') {
     await part.kill('SIGSTOP');
     await delay(ms);
@@ -81,47 +87,47 @@ async function carryOutOne({ kind, target, ms }: Fault, system: System, history:
     await part.kill('SIGKILL');
     await delay(ms);
   }
-  await bringBack(target, part, history);
+  await restartWithRetry(target, part, history);
 }
 
 /** Drops a link's packets until its connections are abandoned. */
-async function vanish(target: string, system: System, history: History): Promise<void> {
-  const link = found(system.links, target);
+async function blackholeLink(target: string, system: System, history: History): Promise<void> {
+  const link = requireTarget(system.links, target);
   // NATS must notice the loss too, or it keeps sending requests to the lost client. Redis need not, because it only
   // sends replies.
   const sockets = link.vanish().flatMap(({ near, far }) => (target.endsWith('-nats') ? [near, far] : [near]));
   const isNoticed = () => sockets.every(({ destroyed }) => destroyed);
-  await waitFor(`the silence of ${target} to be noticed`, isNoticed, NOTICE).catch((error: Error) =>
+  await waitFor(`the silence of ${target} to be noticed`, isNoticed, DETECTION_WAIT).catch((error: Error) =>
     violate(history, 'unnoticed', error.message),
   );
 }
 
 /** Kills or pauses a group's leader until another server has been leading for `ms`. */
 async function failOver({ kind, target, ms }: Fault, system: System, history: History): Promise<void> {
-  const findLeader = found(system.leaders, target);
-  const leader = await waitFor(`a leader of ${target}`, () => findLeader(), ELECTION);
+  const findLeader = requireTarget(system.leaders, target);
+  const leader = await waitFor(`a leader of ${target}`, () => findLeader(), ELECTION_WAIT);
   const isKilled = kind === 'kill-leader';
   if (isKilled && target === 'nats') history.natsEndedAtMs.push(Date.now());
   await leader.kill(isKilled ? 'SIGKILL' : 'SIGSTOP');
   const isReplaced = async () => ((await findLeader(leader)) ?? leader) !== leader;
-  await waitFor(`another leader of ${target}`, isReplaced, ELECTION).catch((error: Error) =>
+  await waitFor(`another leader of ${target}`, isReplaced, ELECTION_WAIT).catch((error: Error) =>
     violate(history, 'no recovery', error.message),
   );
   await delay(ms);
-  await (isKilled ? bringBack(target, leader, history) : leader.kill('SIGCONT'));
+  await (isKilled ? restartWithRetry(target, leader, history) : leader.kill('SIGCONT'));
 }
 
 /** Restarts a component as a supervisor would, retrying if it exits during startup. */
-async function bringBack(name: string, part: RunningServer, history: History): Promise<void> {
-  const untilMs = performance.now() + START_LIMIT_MS;
+async function restartWithRetry(name: string, part: RunningServer, history: History): Promise<void> {
+  const deadlineMs = performance.now() + START_TIMEOUT_MS;
   for (;;) {
-    const fault = await part.restart().then(
+    const failure = await part.restart().then(
       () => undefined,
       (error: Error) => error,
     );
-    if (fault === undefined) return watchEnd(name, part, history);
-    if (performance.now() > untilMs) throw new Error(`could not restart ${name}`, { cause: fault });
-    await delay(START_AGAIN_MS);
+    if (failure === undefined) return watchEnd(name, part, history);
+    if (performance.now() > deadlineMs) throw new Error(`could not restart ${name}`, { cause: failure });
+    await delay(START_RETRY_MS);
   }
 }
 
@@ -129,7 +135,9 @@ async function bringBack(name: string, part: RunningServer, history: History): P
 export function watchEnd(name: string, part: RunningServer, history: History): void {
   void part.endedByItself().then(({ code, signal }) => {
     violate(history, 'ended by itself', `${name}: ${signal ?? `exit code ${code}`}`);
-    bringBack(name, part, history).catch((error: Error) => violate(history, 'no recovery', error.message));
+    restartWithRetry(name, part, history).catch((error: Error) =>
+      violate(history, 'no recovery', error.message),
+    );
   });
 }
 
@@ -145,8 +153,8 @@ async function holdLock(file: string, ms: number): Promise<void> {
   }
 }
 
-function found<T>(map: ReadonlyMap<string, T>, name: string): T {
-  const one = map.get(name);
-  if (one === undefined) throw new Error(`unknown target: ${name}`);
-  return one;
+function requireTarget<T>(map: ReadonlyMap<string, T>, name: string): T {
+  const target = map.get(name);
+  if (target === undefined) throw new Error(`unknown target: ${name}`);
+  return target;
 }

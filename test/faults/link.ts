@@ -14,26 +14,26 @@ export type Link = AsyncDisposable & {
    * connections work, as if they went to another host.
    * @returns the sockets to both ends; each is destroyed once its end gives up
    */
-  vanish(): readonly Pair[];
+  vanish(): readonly SocketPair[];
 };
 
 /** `near` leads to the client, and `far` to the server. */
-type Pair = { near: Socket; far: Socket; hasVanished?: true };
+type SocketPair = { near: Socket; far: Socket; hasVanished?: true };
 
-/** @param toPort the real server's port on 127.0.0.1 */
-export async function openLink(toPort: number): Promise<Link> {
-  const pairs = new Set<Pair>();
+/** @param targetPort the real server's port on 127.0.0.1 */
+export async function openLink(targetPort: number): Promise<Link> {
+  const pairs = new Set<SocketPair>();
   let state: 'open' | 'cut' | 'stalled' = 'open';
-  const server = createServer((near) => {
-    if (state === 'cut') return void near.on('error', () => {}).resetAndDestroy();
-    const pair = { near, far: connect(toPort, '127.0.0.1') };
+  const server = createServer((clientSocket) => {
+    if (state === 'cut') return void clientSocket.on('error', () => {}).resetAndDestroy();
+    const pair = { near: clientSocket, far: connect(targetPort, '127.0.0.1') };
     pairs.add(pair);
-    joinEnds(pair, () => void pairs.delete(pair));
-    if (state === 'open') flow(pair);
+    propagateClose(pair, () => void pairs.delete(pair));
+    if (state === 'open') startForwarding(pair);
   });
   server.listen(0, '127.0.0.1');
   await once(server, 'listening');
-  const carrying = () => [...pairs].filter(({ hasVanished }) => !hasVanished);
+  const listActivePairs = () => [...pairs].filter(({ hasVanished }) => !hasVanished);
   const resetAll = () => {
     for (const { near, far } of pairs) {
       for (const socket of [near, far]) if (!socket.destroyed) socket.resetAndDestroy();
@@ -47,17 +47,17 @@ export async function openLink(toPort: number): Promise<Link> {
     },
     stall() {
       state = 'stalled';
-      for (const pair of carrying()) stop(pair);
+      for (const pair of listActivePairs()) stopForwarding(pair);
     },
     heal() {
-      if (state === 'stalled') for (const pair of carrying()) flow(pair);
+      if (state === 'stalled') for (const pair of listActivePairs()) startForwarding(pair);
       state = 'open';
     },
     vanish() {
-      const vanished = carrying();
+      const vanished = listActivePairs();
       for (const pair of vanished) {
         pair.hasVanished = true;
-        stop(pair);
+        stopForwarding(pair);
         pair.near.resume();
         pair.far.resume();
       }
@@ -73,27 +73,27 @@ export async function openLink(toPort: number): Promise<Link> {
 }
 
 /** Closes each side when the other closes. Socket errors are expected and ignored. */
-function joinEnds(pair: Pair, gone: () => void): void {
+function propagateClose(pair: SocketPair, onClosed: () => void): void {
   const { near, far } = pair;
-  for (const [one, other] of [
+  for (const [socket, peer] of [
     [near, far],
     [far, near],
   ] as const) {
-    one.setNoDelay(true);
-    one.on('error', () => {});
-    one.on('close', () => {
-      if (!pair.hasVanished) other.destroy();
-      if (other.destroyed) gone();
+    socket.setNoDelay(true);
+    socket.on('error', () => {});
+    socket.on('close', () => {
+      if (!pair.hasVanished) peer.destroy();
+      if (peer.destroyed) onClosed();
     });
   }
 }
 
-function flow({ near, far }: Pair): void {
+function startForwarding({ near, far }: SocketPair): void {
   near.pipe(far);
   far.pipe(near);
 }
 
-function stop({ near, far }: Pair): void {
+function stopForwarding({ near, far }: SocketPair): void {
   near.unpipe(far).pause();
   far.unpipe(near).pause();
 }

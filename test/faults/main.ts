@@ -8,22 +8,22 @@ import { readFaultOptions, usage } from './options.ts';
 import { type Outcome, runFaults } from './run.ts';
 
 /** The maximum number of violations to print. */
-const TOLD = 40;
+const MAX_PRINTED_VIOLATIONS = 40;
 
-function describe({ faults, faultsByKind, operations, checked, refusals, ...rest }: Outcome): string {
-  const list = (record: Record<string, number>) =>
+function formatOutcome({ faults, faultsByKind, operations, checked, refusals, ...rest }: Outcome): string {
+  const formatCounts = (record: Record<string, number>) =>
     Object.entries(record)
-      .map(([name, n]) => `${n} ${name}`)
+      .map(([name, count]) => `${count} ${name}`)
       .join(', ');
   const { violations, seconds, longestRecoveryMs } = rest;
   return [
-    `faults      ${faults}: ${list(faultsByKind)}`,
-    `operations  ${list(operations)}`,
-    `checked     ${list(checked)}`,
-    `errors      ${list(refusals)}`,
+    `faults      ${faults}: ${formatCounts(faultsByKind)}`,
+    `operations  ${formatCounts(operations)}`,
+    `checked     ${formatCounts(checked)}`,
+    `errors      ${formatCounts(refusals)}`,
     `time        ${seconds} s; the longest recovery took ${longestRecoveryMs} ms`,
     `violations  ${violations.length}`,
-    ...violations.slice(0, TOLD).map(({ kind, detail }) => `  ${kind}: ${detail}`),
+    ...violations.slice(0, MAX_PRINTED_VIOLATIONS).map(({ kind, detail }) => `  ${kind}: ${detail}`),
   ].join('\n');
 }
 
@@ -35,25 +35,27 @@ async function main(args: readonly string[]): Promise<void> {
   const startedMs = performance.now();
   const report = (text: string) =>
     process.stderr.write(`[${((performance.now() - startedMs) / 1000).toFixed(1).padStart(6)} s] ${text}\n`);
-  const where = options.cluster ? '--cluster' : `--store ${options.store}`;
-  const again = `npm run faults -- --seed ${options.seed} --faults ${options.faults} ${where}`;
+  const targetFlag = options.cluster ? '--cluster' : `--store ${options.store}`;
+  const rerunCommand = `npm run faults -- --seed ${options.seed} --faults ${options.faults} ${targetFlag}`;
   const keepLogsIn = path.join('.colonnade', `faults-${options.seed}`);
   report(`seed ${options.seed}`);
-  const outcome = await runFaults({ ...options, report, keepLogsIn }).catch((thrown) => {
-    process.stderr.write(`to repeat this run: ${again}\n`);
-    throw thrown;
+  const outcome = await runFaults({ ...options, report, keepLogsIn }).catch((error) => {
+    process.stderr.write(`to repeat this run: ${rerunCommand}\n`);
+    throw error;
   });
-  const { evidence: _, ...told } = outcome;
-  process.stdout.write(options.json ? `${JSON.stringify(told, undefined, 2)}\n` : `${describe(outcome)}\n`);
+  const { evidence: _, ...summary } = outcome;
+  process.stdout.write(
+    options.json ? `${JSON.stringify(summary, undefined, 2)}\n` : `${formatOutcome(outcome)}\n`,
+  );
   if (outcome.violations.length === 0) return;
-  process.stderr.write(`to repeat this run: ${again}\n`);
+  process.stderr.write(`to repeat this run: ${rerunCommand}\n`);
   process.exitCode = 1;
 }
 
-await main(process.argv.slice(2)).catch((thrown: unknown) => {
-  const wrongOption = thrown instanceof ColonnadeError && thrown.code === 'bad_request';
+await main(process.argv.slice(2)).catch((error: unknown) => {
+  const isUsageError = error instanceof ColonnadeError && error.code === 'bad_request';
   process.stderr.write(
-    wrongOption ? `${thrown.message}\n\n${usage}` : `${String((thrown as Error)?.stack)}\n`,
+    isUsageError ? `${error.message}\n\n${usage}` : `${String((error as Error)?.stack)}\n`,
   );
-  process.exitCode = wrongOption ? 2 : 1;
+  process.exitCode = isUsageError ? 2 : 1;
 });

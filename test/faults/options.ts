@@ -25,17 +25,18 @@ Exits with 0 if every promise held, 1 if one was broken or the run failed, and 2
 `;
 
 /** @throws ColonnadeError `bad_request` */
-export function readFaultOptions(args: readonly string[], anySeed: () => number): FaultOptions {
-  const { values } = parse(args);
+export function readFaultOptions(args: readonly string[], generateSeed: () => number): FaultOptions {
+  const { values } = parseFlags(args);
   const { cluster = false, store = cluster ? 'mongo' : 'sqlite' } = values;
   if (cluster && store !== 'mongo')
     throw new ColonnadeError('bad_request', '--cluster: requires the mongo store');
   if (store !== 'sqlite' && store !== 'mongo')
     throw new ColonnadeError('bad_request', '--store: must be sqlite or mongo');
   return {
-    seed: values.seed === undefined ? anySeed() : number('seed', values.seed, 0, 2 ** 31 - 1),
-    faults: number('faults', values.faults ?? '200', 1, 100_000),
-    limitMs: number('minutes', values.minutes ?? '30', 1, 24 * 60) * 60_000,
+    seed:
+      values.seed === undefined ? generateSeed() : parseIntegerOption('seed', values.seed, 0, 2 ** 31 - 1),
+    faults: parseIntegerOption('faults', values.faults ?? '200', 1, 100_000),
+    limitMs: parseIntegerOption('minutes', values.minutes ?? '30', 1, 24 * 60) * 60_000,
     store,
     cluster,
     json: values.json ?? false,
@@ -43,7 +44,7 @@ export function readFaultOptions(args: readonly string[], anySeed: () => number)
   };
 }
 
-function parse(args: readonly string[]) {
+function parseFlags(args: readonly string[]) {
   const text = { type: 'string' } as const;
   const flag = { type: 'boolean' } as const;
   try {
@@ -62,7 +63,7 @@ function parse(args: readonly string[]) {
   }
 }
 
-function number(name: string, text: string, min: number, max: number): number {
+function parseIntegerOption(name: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (/^[0-9]+$/u.test(text) && value >= min && value <= max) return value;
   throw new ColonnadeError('bad_request', `--${name}: must be a whole number from ${min} to ${max}`);

@@ -54,10 +54,10 @@ export type Outcome = {
 };
 
 const WRITERS = 3;
-const ASKERS_PER_MASTER = 2;
+const REQUESTERS_PER_MASTER = 2;
 /** The cluster's 22 processes share this machine, so clients pause for up to this long between requests. */
 const CLUSTER_PAUSE_MS = 500;
-const RECOVERY_LIMIT_MS = 60_000;
+const RECOVERY_TIMEOUT_MS = 60_000;
 /** After this many steps, everything must recover before the run continues. */
 const RECOVER_EVERY = 8;
 
@@ -75,7 +75,7 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
   for (const [name, part] of system.parts) watchEnd(name, part, history);
   let isChecked = false;
   owner.defer(async () => {
-    if (!isChecked || history.violations.length > 0) await keepLogs(system, options);
+    if (!isChecked || history.violations.length > 0) await saveLogs(system, options);
   });
   const pauseMs = options.pauseMs ?? (options.cluster ? CLUSTER_PAUSE_MS : undefined);
   const pace = pauseMs === undefined ? {} : { pauseMs };
@@ -83,19 +83,25 @@ export async function runFaults(options: RunOptions): Promise<Outcome> {
   owner.defer(clients.stop);
   const stopWatching = startWatching(system, history);
   owner.defer(stopWatching);
-  const done = await injectAll(options, system, history, clients.probe);
+  const injectionStats = await runFaultPlan(options, system, history, clients.probe);
   await Promise.all([clients.stop(), stopWatching()]);
   report('faults done; checking');
   const { checked, truth, events } = await checkRun(system, history, { canary, report });
   isChecked = true;
-  const outcomes = (wanted: string) => history.operations.filter((o) => o.outcome === wanted).length;
+  const countOutcomes = (outcome: string) =>
+    history.operations.filter((operation) => operation.outcome === outcome).length;
   const merges = history.merges.length;
   return {
     seed,
     store,
-    ...done,
+    ...injectionStats,
     checked,
-    operations: { ok: outcomes('ok'), refused: outcomes('refused'), unknown: outcomes('unknown'), merges },
+    operations: {
+      ok: countOutcomes('ok'),
+      refused: countOutcomes('refused'),
+      unknown: countOutcomes('unknown'),
+      merges,
+    },
     refusals: Object.fromEntries([...history.refusals].sort()),
     seconds: Math.round((performance.now() - startedMs) / 1000),
     violations: history.violations,
@@ -108,7 +114,7 @@ function startWatching({ bystanders, healthApis }: System, history: History): ()
   const stopping = new AbortController();
   const running = [
     pollHealth(healthApis, history, stopping.signal),
-    ...bystanders.map((bystander) => runBystander(bystander, history, stopping.signal)),
+    ...bystanders.map((client) => runBystander(client, history, stopping.signal)),
   ];
   return async () => {
     stopping.abort();
@@ -116,7 +122,7 @@ function startWatching({ bystanders, healthApis }: System, history: History): ()
   };
 }
 
-async function keepLogs({ parts, auditLog }: System, { keepLogsIn, report }: RunOptions): Promise<void> {
+async function saveLogs({ parts, auditLog }: System, { keepLogsIn, report }: RunOptions): Promise<void> {
   if (keepLogsIn === undefined) return;
   for (const [name, { logFile }] of parts) await cp(logFile, path.join(keepLogsIn, `${name}.log`));
   await cp(path.dirname(auditLog), path.join(keepLogsIn, 'audit'), { recursive: true });
@@ -134,25 +140,27 @@ export async function startClients(
 ) {
   const stopping = new AbortController();
   const bridges = await Promise.all(MASTERS.map((id) => system.addMaster(id)));
-  const fixed = await makeEstate(system.directApi);
+  const fixedPids = await makeEstate(system.directApi);
   const send = createSender(system.api, history, canary);
   const shared = { history, canary, pauseMs, stop: stopping.signal };
   let client = 0;
-  const next = () => ({ client: ++client, random: createRandom(seed * 1000 + client) });
-  const writers = Array.from({ length: WRITERS }, () => runWriter({ ...shared, ...next(), send, fixed }));
-  const asker = (at: number): MasterOptions => ({
+  const nextClient = () => ({ client: ++client, random: createRandom(seed * 1000 + client) });
+  const writers = Array.from({ length: WRITERS }, () =>
+    runWriter({ ...shared, ...nextClient(), send, fixed: fixedPids }),
+  );
+  const buildMasterOptions = (index: number): MasterOptions => ({
     ...shared,
-    ...next(),
+    ...nextClient(),
     ttlMs,
-    master: MASTERS[at] as string,
-    ask: (bridges[at] as (typeof bridges)[number]).ask,
+    master: MASTERS[index] as string,
+    ask: (bridges[index] as (typeof bridges)[number]).ask,
   });
-  const askers = MASTERS.flatMap((_, at) =>
-    Array.from({ length: ASKERS_PER_MASTER }, () => runMaster(asker(at))),
+  const requesters = MASTERS.flatMap((_, index) =>
+    Array.from({ length: REQUESTERS_PER_MASTER }, () => runMaster(buildMasterOptions(index))),
   );
   const probes = MINIONS.map((minion) => ({
     minion,
-    options: asker(MASTERS.findIndex((id) => minion.startsWith(`${id}/`))),
+    options: buildMasterOptions(MASTERS.findIndex((id) => minion.startsWith(`${id}/`))),
   }));
   return {
     /** Returns true if every minion gets its pillar and the API responds. */
@@ -162,43 +170,46 @@ export async function startClients(
     },
     async stop(): Promise<void> {
       stopping.abort();
-      await Promise.all([...writers, ...askers]);
+      await Promise.all([...writers, ...requesters]);
     },
   };
 }
 
-async function injectAll(
-  { seed, faults: wanted, limitMs, report }: RunOptions,
+async function runFaultPlan(
+  { seed, faults: countOrSteps, limitMs, report }: RunOptions,
   system: System,
   history: History,
   probe: () => Promise<boolean>,
 ) {
-  const untilMs = performance.now() + limitMs;
+  const deadlineMs = performance.now() + limitMs;
   const faultsByKind: Outcome['faultsByKind'] = {};
-  let [faults, longestRecoveryMs, told] = [0, 0, 0];
-  const recent: Step[] = [];
+  let [faults, longestRecoveryMs, reportedCount] = [0, 0, 0];
+  const recentSteps: Step[] = [];
   const recover = async () => {
-    const tookMs = await untilRecovered(system, history, probe, recent);
+    const tookMs = await waitForRecovery(system, history, probe, recentSteps);
     longestRecoveryMs = Math.max(longestRecoveryMs, tookMs);
-    recent.length = 0;
+    recentSteps.length = 0;
   };
   const recoverFully = async () => {
     await recover();
     await untilHealthy(system.healthApis, history);
   };
-  for (const step of typeof wanted === 'number' ? planFaults(seed, wanted, system.targets) : wanted) {
-    if (performance.now() > untilMs) break;
+  for (const step of typeof countOrSteps === 'number'
+    ? planFaults(seed, countOrSteps, system.targets)
+    : countOrSteps) {
+    if (performance.now() > deadlineMs) break;
     // A problem left over from an earlier fault would hide silence about this one.
     if (step.isSustained) await recoverFully();
     report(step.faults.map(({ kind, target }) => `${kind} ${target}`).join(', '));
     await carryOut(step, system, history, probe);
-    for (const { kind, detail } of history.violations.slice(told)) report(`violation: ${kind}: ${detail}`);
-    told = history.violations.length;
+    for (const { kind, detail } of history.violations.slice(reportedCount))
+      report(`violation: ${kind}: ${detail}`);
+    reportedCount = history.violations.length;
     await delay(step.calmMs);
-    recent.push(step);
+    recentSteps.push(step);
     for (const { kind } of step.faults) faultsByKind[kind] = (faultsByKind[kind] ?? 0) + 1;
     faults += step.faults.length;
-    if (!step.isSustained && recent.length < RECOVER_EVERY) continue;
+    if (!step.isSustained && recentSteps.length < RECOVER_EVERY) continue;
     await (step.isSustained ? recoverFully() : recover());
     report(`${faults} faults, ${history.operations.length} operations, ${history.merges.length} merges`);
   }
@@ -210,19 +221,20 @@ async function injectAll(
  * Waits until every service is ready and both requests and merges succeed.
  * @returns the milliseconds that this took
  */
-async function untilRecovered(
+async function waitForRecovery(
   system: System,
   history: History,
   probe: () => Promise<boolean>,
-  recent: readonly Step[],
+  recentSteps: readonly Step[],
 ): Promise<number> {
   const startedMs = performance.now();
-  const serveBystanders = async () =>
+  const areBackgroundClientsServed = async () =>
     (await Promise.all(system.bystanders.map(({ attempt }) => attempt()))).every(Boolean);
-  const works = async () =>
-    (await checkReady(system.services)) && (await probe()) && (await serveBystanders());
-  await waitFor('everything to work again', works, { limitMs: RECOVERY_LIMIT_MS, everyMs: 50 }).catch(
-    (error: Error) => violate(history, 'no recovery', `${error.message}; after ${JSON.stringify(recent)}`),
+  const isRecovered = async () =>
+    (await checkReady(system.services)) && (await probe()) && (await areBackgroundClientsServed());
+  await waitFor('everything to work again', isRecovered, { limitMs: RECOVERY_TIMEOUT_MS, everyMs: 50 }).catch(
+    (error: Error) =>
+      violate(history, 'no recovery', `${error.message}; after ${JSON.stringify(recentSteps)}`),
   );
   return Math.round(performance.now() - startedMs);
 }

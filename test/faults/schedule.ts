@@ -11,8 +11,8 @@ const VANISH_EVERY = 16;
 const SUSTAINED_MS = 70_000;
 const SUSTAINED_EVERY = 32;
 /** These faults leave processes running but unable to work, and last until the others have taken over. */
-const HANDICAPS = ['skew', 'partition', 'fill'] as const;
-const HANDICAP_EVERY = 12;
+const DEGRADATIONS = ['skew', 'partition', 'fill'] as const;
+const DEGRADATION_EVERY = 12;
 
 /**
  * `kill`, `restart` and `pause` target a process; `cut`, `stall` and `vanish` target a link; `lock` targets the store's
@@ -27,7 +27,7 @@ export type FaultKind =
   | 'vanish'
   | 'lock'
   | 'obstruct'
-  | (typeof HANDICAPS)[number]
+  | (typeof DEGRADATIONS)[number]
   | (typeof FAILOVERS)[number];
 export type Fault = {
   kind: FaultKind;
@@ -56,14 +56,14 @@ export type Targets = {
 };
 
 export function isHandicap(kind: FaultKind): boolean {
-  return HANDICAPS.some((one) => one === kind);
+  return DEGRADATIONS.some((candidate) => candidate === kind);
 }
 
 /**
- * The usual maximum duration of each fault. One fault in eight lasts up to `LONG` times as long, so that leases and
+ * The usual maximum duration of each fault. One fault in eight lasts up to `LONG_FACTOR` times as long, so that leases and
  * claims expire.
  */
-const MOST_MS: Readonly<Record<FaultKind, number>> = {
+const MAX_DURATION_MS: Readonly<Record<FaultKind, number>> = {
   kill: 400,
   restart: 0,
   pause: 1000,
@@ -78,7 +78,7 @@ const MOST_MS: Readonly<Record<FaultKind, number>> = {
   'kill-leader': 2000,
   'pause-leader': 2000,
 };
-const LONG = 5;
+const LONG_FACTOR = 5;
 const CALM_MS = 500;
 
 /**
@@ -89,37 +89,47 @@ const CALM_MS = 500;
  */
 export function planFaults(seed: number, count: number, targets: Targets): readonly Step[] {
   const random = createRandom(seed);
-  const all = pairsOf(targets);
+  const choices = listFaultChoices(targets);
   const failovers = FAILOVERS.flatMap((kind) => (targets.groups ?? []).map((target) => ({ kind, target })));
-  const vanishings = (targets.watchedLinks ?? []).map((target) => ({ kind: 'vanish' as const, target }));
+  const vanishChoices = (targets.watchedLinks ?? []).map((target) => ({ kind: 'vanish' as const, target }));
   const { handicaps = [] } = targets;
   const steps: Step[] = [];
-  const lasting = shuffle(createRandom(seed + 1), sustainableOf(targets));
+  const sustainedChoices = shuffle(createRandom(seed + 1), listSustainableChoices(targets));
   let deck: Choice[] = [];
-  for (let left = count; left > 0; ) {
+  for (let remaining = count; remaining > 0; ) {
     if ((steps.length + 1) % SUSTAINED_EVERY === 0) {
-      steps.push(sustain(lasting[Math.floor(steps.length / SUSTAINED_EVERY) % lasting.length] as Choice));
-      left -= 1;
+      steps.push(
+        sustain(
+          sustainedChoices[Math.floor(steps.length / SUSTAINED_EVERY) % sustainedChoices.length] as Choice,
+        ),
+      );
+      remaining -= 1;
       continue;
     }
-    if (handicaps.length > 0 && (steps.length + 1) % HANDICAP_EVERY === 0) {
-      const handicap = handicaps[Math.floor(steps.length / HANDICAP_EVERY) % handicaps.length] as Choice;
-      steps.push({ faults: [{ ...handicap, ms: 0 }], calmMs: 0, isSustained: true });
-      left -= 1;
+    if (handicaps.length > 0 && (steps.length + 1) % DEGRADATION_EVERY === 0) {
+      const degradation = handicaps[
+        Math.floor(steps.length / DEGRADATION_EVERY) % handicaps.length
+      ] as Choice;
+      steps.push({ faults: [{ ...degradation, ms: 0 }], calmMs: 0, isSustained: true });
+      remaining -= 1;
       continue;
     }
-    const inTurn = <T>(list: readonly T[], every: number) =>
-      steps.length % every === 0 ? list[(steps.length / every) % list.length] : undefined;
-    const slow = inTurn(failovers, FAILOVER_EVERY) ?? inTurn(vanishings, VANISH_EVERY);
-    const faults: Fault[] = slow ? [{ ...slow, ms: lastingMs(random, slow.kind) }] : [];
-    for (const wanted = slow ? 1 : Math.min(left, atOnce(random)); faults.length < wanted; ) {
-      if (deck.length === 0) deck = shuffle(random, all);
-      const at = deck.findIndex(({ target }) => faults.every((fault) => fault.target !== target));
-      const [next] = at < 0 ? [random.pick(all)] : deck.splice(at, 1);
-      if (next !== undefined) faults.push({ ...next, ms: lastingMs(random, next.kind) });
+    const pickPeriodically = <T>(list: readonly T[], period: number) =>
+      steps.length % period === 0 ? list[(steps.length / period) % list.length] : undefined;
+    const slowFault =
+      pickPeriodically(failovers, FAILOVER_EVERY) ?? pickPeriodically(vanishChoices, VANISH_EVERY);
+    const faults: Fault[] = slowFault ? [{ ...slowFault, ms: pickDurationMs(random, slowFault.kind) }] : [];
+    for (
+      const faultCount = slowFault ? 1 : Math.min(remaining, pickFaultCount(random));
+      faults.length < faultCount;
+    ) {
+      if (deck.length === 0) deck = shuffle(random, choices);
+      const index = deck.findIndex(({ target }) => faults.every((fault) => fault.target !== target));
+      const [next] = index < 0 ? [random.pick(choices)] : deck.splice(index, 1);
+      if (next !== undefined) faults.push({ ...next, ms: pickDurationMs(random, next.kind) });
     }
     steps.push({ faults, calmMs: 50 + random.below(CALM_MS) });
-    left -= faults.length;
+    remaining -= faults.length;
   }
   return steps;
 }
@@ -128,38 +138,42 @@ export function sustain(choice: Choice): Step {
   return { faults: [{ ...choice, ms: SUSTAINED_MS }], calmMs: 0, isSustained: true };
 }
 
-const pair = (kinds: readonly FaultKind[]) => (target: string) => kinds.map((kind) => ({ kind, target }));
+const pairWithKinds = (kinds: readonly FaultKind[]) => (target: string) =>
+  kinds.map((kind) => ({ kind, target }));
 
 /** Leaves out the clients' own links, because Colonnade cannot see a request that never reaches it. */
-function sustainableOf({ parts, watchedLinks = [], lockable, obstacles = [] }: Targets): Choice[] {
+function listSustainableChoices({ parts, watchedLinks = [], lockable, obstacles = [] }: Targets): Choice[] {
   return [
-    ...parts.flatMap(pair(['kill'])),
-    ...watchedLinks.flatMap(pair(['cut'])),
-    ...lockable.flatMap(pair(['lock'])),
-    ...obstacles.flatMap(pair(['obstruct'])),
+    ...parts.flatMap(pairWithKinds(['kill'])),
+    ...watchedLinks.flatMap(pairWithKinds(['cut'])),
+    ...lockable.flatMap(pairWithKinds(['lock'])),
+    ...obstacles.flatMap(pairWithKinds(['obstruct'])),
   ];
 }
 
-function pairsOf({ parts, links, lockable }: Targets): Choice[] {
+function listFaultChoices({ parts, links, lockable }: Targets): Choice[] {
   return [
-    ...parts.flatMap(pair(['kill', 'restart', 'pause'])),
-    ...links.flatMap(pair(['cut', 'stall'])),
-    ...lockable.flatMap(pair(['lock'])),
+    ...parts.flatMap(pairWithKinds(['kill', 'restart', 'pause'])),
+    ...links.flatMap(pairWithKinds(['cut', 'stall'])),
+    ...lockable.flatMap(pairWithKinds(['lock'])),
   ];
 }
 
-function atOnce(random: Random): number {
-  const dice = random.below(16);
-  if (dice === 0) return 3;
-  return dice <= 4 ? 2 : 1;
+function pickFaultCount(random: Random): number {
+  const roll = random.below(16);
+  if (roll === 0) return 3;
+  return roll <= 4 ? 2 : 1;
 }
 
-function lastingMs(random: Random, kind: FaultKind): number {
-  const most = MOST_MS[kind] * (random.chance(1 / 8) ? LONG : 1);
-  return most === 0 ? 0 : 20 + random.below(most);
+function pickDurationMs(random: Random, kind: FaultKind): number {
+  const maxMs = MAX_DURATION_MS[kind] * (random.chance(1 / 8) ? LONG_FACTOR : 1);
+  return maxMs === 0 ? 0 : 20 + random.below(maxMs);
 }
 
 function shuffle<T>(random: Random, list: readonly T[]): T[] {
-  const left = [...list];
-  return Array.from({ length: list.length }, () => left.splice(random.below(left.length), 1)[0] as T);
+  const remaining = [...list];
+  return Array.from(
+    { length: list.length },
+    () => remaining.splice(random.below(remaining.length), 1)[0] as T,
+  );
 }

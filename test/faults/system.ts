@@ -65,38 +65,38 @@ export type System = Observed & {
   healthApis: readonly HealthApi[];
 };
 
-/** Finds a group's current leader without contacting the `away` server. */
-export type FindLeader = (away?: RunningServer) => Promise<RunningServer | undefined>;
+/** Finds a group's current leader without contacting the `excludedServer` server. */
+export type FindLeader = (excludedServer?: RunningServer) => Promise<RunningServer | undefined>;
 
 const MERGERS = 2;
 /** With the defaults, a healthy receiver waits up to 30 seconds for records, and a recovered one even longer. */
-const PROMPT_WEBHOOK = { AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '1000', AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '100' };
+const FAST_WEBHOOK_ENV = { AUDIT_WEBHOOK_BATCH_MAX_WAIT_MS: '1000', AUDIT_WEBHOOK_INITIAL_BACKOFF_MS: '100' };
 /** Short, so that many elections fit into a run. */
 export const ELECTION_TIMEOUT_MS = 2000;
 
 /**
  * Starts one NATS, one Redis, two mergers and one of each other service.
- * @param started takes ownership of all resources, including those opened later
+ * @param owner takes ownership of all resources, including those opened later
  */
-export async function startSystem(store: StoreKind, started: AsyncDisposableStack): Promise<System> {
-  const dir = started.use(await tempDir('faults')).path;
-  const temporary = path.join(dir, 'tmp');
-  await mkdir(temporary);
+export async function startSystem(store: StoreKind, owner: AsyncDisposableStack): Promise<System> {
+  const dir = owner.use(await tempDir('faults')).path;
+  const tmpDir = path.join(dir, 'tmp');
+  await mkdir(tmpDir);
   const mongo =
     store === 'mongo'
-      ? started.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }))
+      ? owner.use(await startReplicaSet({ electionTimeoutMs: ELECTION_TIMEOUT_MS }))
       : undefined;
   const links = new Map<string, Link>();
-  const link = async (name: string, port: number): Promise<Link> => {
-    const known = links.get(name);
-    if (known !== undefined) return known;
-    const made = started.use(await openLink(port));
-    links.set(name, made);
-    return made;
+  const ensureLink = async (name: string, port: number): Promise<Link> => {
+    const existing = links.get(name);
+    if (existing !== undefined) return existing;
+    const link = owner.use(await openLink(port));
+    links.set(name, link);
+    return link;
   };
-  const env = createEnv(temporary, mongo, link);
-  const receiver = await startAuditReceiver(started);
-  const stack = started.use(
+  const env = createEnv(tmpDir, mongo, ensureLink);
+  const receiver = await startAuditReceiver(owner);
+  const stack = owner.use(
     await startStack({
       dir: path.join(dir, 'stack'),
       report: () => {},
@@ -108,26 +108,26 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
       env,
     }),
   );
-  const witness = await admitWitness(stack);
-  started.defer(() => witness.close());
+  const observer = await addNatsObserver(stack);
+  owner.defer(() => observer.close());
   const services = [stack.kms, stack.sink, stack.hooks, stack.api, ...stack.mergers];
   await untilReady(services);
-  const http = await link('operator-api', Number(new URL(stack.api.url).port));
+  const apiLink = await ensureLink('operator-api', Number(new URL(stack.api.url).port));
   const { adminToken } = stack.secrets;
-  const parts = partsOf(stack, mongo);
+  const parts = collectParts(stack, mongo);
   const targets = {
     parts: [...parts.keys()],
     links: [...[...links.keys()].sort(), ...['m1', 'm2'].map((id) => `${id}-redis`)],
-    watchedLinks: [...links.keys()].filter((name) => /-(?:nats|redis)$/u.test(name)).sort(kmsFirst),
+    watchedLinks: [...links.keys()].filter((name) => /-(?:nats|redis)$/u.test(name)).sort(compareKmsFirst),
     lockable: store === 'sqlite' ? [path.relative(stack.dir, stack.storePath)] : [],
   };
   const directApi = createApiClient(stack.api.url, adminToken);
   const addMaster = async (id: string) => {
     const credentials = await registerMaster(directApi, id, []);
     await admitMaster(stack.redis, credentials);
-    const { port } = await link(`${id}-redis`, stack.redis.port);
+    const { port } = await ensureLink(`${id}-redis`, stack.redis.port);
     const { redisUser: username, redisPassword: password, master, token } = credentials;
-    return started.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
+    return owner.use(connectBridge({ host: '127.0.0.1', port, username, password, master, token }));
   };
   const guarded = await createGuardedMinion(directApi, await addMaster(GUARDED_MASTER), stack.hooksDir);
   const obstacles = new Map<string, Obstacle>([
@@ -146,32 +146,32 @@ export async function startSystem(store: StoreKind, started: AsyncDisposableStac
     handicaps: [],
     bystanders: [guarded, receiver, await createPublisher(directApi)],
     healthApis: [createApiClient(stack.api.url, adminToken, { timeoutMs: HTTP_LIMIT_MS })],
-    witness,
+    witness: observer,
     addMaster,
     directApi,
     leaders: new Map(),
-    api: createApiClient(`http://127.0.0.1:${http.port}`, adminToken, { timeoutMs: HTTP_LIMIT_MS }),
+    api: createApiClient(`http://127.0.0.1:${apiLink.port}`, adminToken, { timeoutMs: HTTP_LIMIT_MS }),
     folders: [dir, ...(mongo?.members ?? []).map((member) => member.dir)],
   };
 }
 
 /** Builds each service's environment so that every one of its connections has a separate link. */
 function createEnv(
-  temporary: string,
+  tmpDir: string,
   mongo: ReplicaSet | undefined,
-  link: (name: string, port: number) => Promise<Link>,
+  ensureLink: (name: string, port: number) => Promise<Link>,
 ) {
   const storeUrl = mongo?.url.replace('/?', `/${nameDatabase()}?`);
   return async ({ name, index, nats, redis }: LaunchedService): Promise<Record<string, string>> => {
-    const own = index === 0 ? name : `${name}-${index}`;
-    const env: Record<string, string> = { TMPDIR: temporary };
-    const natsUrl = `nats://127.0.0.1:${(await link(`${own}-nats`, nats.port)).port}`;
+    const processName = index === 0 ? name : `${name}-${index}`;
+    const env: Record<string, string> = { TMPDIR: tmpDir };
+    const natsUrl = `nats://127.0.0.1:${(await ensureLink(`${processName}-nats`, nats.port)).port}`;
     // Listed twice, so that the service watches the connection as it does in a cluster.
     env.NATS_URL = `${natsUrl},${natsUrl}`;
     if (name === 'pillar-merger') {
-      env.REDIS_URL = `redis://127.0.0.1:${(await link(`${own}-redis`, redis.port)).port}`;
+      env.REDIS_URL = `redis://127.0.0.1:${(await ensureLink(`${processName}-redis`, redis.port)).port}`;
     }
-    if (name === 'audit-sink') Object.assign(env, PROMPT_WEBHOOK);
+    if (name === 'audit-sink') Object.assign(env, FAST_WEBHOOK_ENV);
     if (name === 'pillar-api') env.RELAY_LEASE_MS = '2000';
     // MongoDB cannot go through a link, because the client learns the members' real addresses from the replica set.
     if (storeUrl !== undefined && (name === 'pillar-api' || name === 'pillar-merger')) {
@@ -182,11 +182,11 @@ function createEnv(
 }
 
 /** A short run only has time for one link, so start with crypto-kms, whose loss does the most harm. */
-function kmsFirst(a: string, b: string): number {
+function compareKmsFirst(a: string, b: string): number {
   return Number(b.startsWith('crypto-kms')) - Number(a.startsWith('crypto-kms')) || a.localeCompare(b);
 }
 
-function partsOf(stack: Stack, mongo: ReplicaSet | undefined): ReadonlyMap<string, RunningServer> {
+function collectParts(stack: Stack, mongo: ReplicaSet | undefined): ReadonlyMap<string, RunningServer> {
   const parts = new Map<string, RunningServer>([
     ['nats', stack.nats],
     ['redis', stack.redis],
@@ -200,7 +200,7 @@ function partsOf(stack: Stack, mongo: ReplicaSet | undefined): ReadonlyMap<strin
   return parts;
 }
 
-async function admitWitness(stack: Stack): Promise<NatsConnection> {
+async function addNatsObserver(stack: Stack): Promise<NatsConnection> {
   const file = path.join(stack.dir, 'nats', 'nats.conf');
   await writeFile(file, withWitness(await readFile(file, 'utf8')) + SERVER_PINGS);
   await stack.nats.restart();

@@ -17,6 +17,6 @@ export function withWitness(configText: string): string {
  * @param urls a comma-separated list
  */
 export function connectWitness(urls: string): Promise<NatsConnection> {
-  const forEver = { maxReconnectAttempts: -1, reconnectTimeWait: 100, ignoreAuthErrorAbort: true };
-  return connect({ servers: urls.split(','), user, pass, ...forEver });
+  const reconnectForever = { maxReconnectAttempts: -1, reconnectTimeWait: 100, ignoreAuthErrorAbort: true };
+  return connect({ servers: urls.split(','), user, pass, ...reconnectForever });
 }

@@ -20,7 +20,7 @@ import { stackForTests } from '../support/stack.ts';
 
 type Carrier = Record<string, string>;
 
-const STATE = 'vendor=7';
+const TRACE_STATE = 'vendor=7';
 const collector = await startSpanCollector();
 let webhookStatus = 204;
 const webhook = createServer((request, response) => {
@@ -70,96 +70,107 @@ function receive(name: string, carrier: IncomingHttpHeaders | object): void {
 }
 
 /** Sends something within a new trace, and returns the trace's ID. */
-async function traced(send: (carrier: Carrier) => Promise<unknown>): Promise<string> {
+async function sendTraced(send: (carrier: Carrier) => Promise<unknown>): Promise<string> {
   const span = tracer.startSpan('send');
   const carrier: Carrier = {};
-  const withState = { ...span.spanContext(), traceState: createTraceState(STATE) };
+  const withState = { ...span.spanContext(), traceState: createTraceState(TRACE_STATE) };
   propagation.inject(trace.setSpanContext(ROOT_CONTEXT, withState), carrier);
   await send(carrier);
   span.end();
   return withState.traceId;
 }
 
-async function overHttp(body: object, carrier: Carrier = {}): Promise<void> {
+async function publishOverHttp(body: object, carrier: Carrier = {}): Promise<void> {
   const { status, text } = await shop.call('POST /events', body, carrier);
   assert.equal(status, 201, text);
 }
 
-function overNats(body: object, carrier: Carrier = {}): Promise<unknown> {
-  const head = headers();
-  for (const [name, value] of Object.entries(carrier)) head.set(name, value);
-  return jetstream(shopNats).publish('colonnade.publish.v1.shop', JSON.stringify(body), { headers: head });
+function publishOverNats(body: object, carrier: Carrier = {}): Promise<unknown> {
+  const natsHeaders = headers();
+  for (const [name, value] of Object.entries(carrier)) natsHeaders.set(name, value);
+  return jetstream(shopNats).publish('colonnade.publish.v1.shop', JSON.stringify(body), {
+    headers: natsHeaders,
+  });
 }
 
-async function withCli({ traceparent, tracestate }: Carrier): Promise<unknown> {
+async function publishWithCli({ traceparent, tracestate }: Carrier): Promise<unknown> {
   const keyFile = path.join(world.stack.hooksDir, '..', 'shop.key');
   await writeFile(keyFile, shop.key, { mode: 0o600 });
-  const words = [programOf('colonnade'), 'events', 'publish', 'order', '--key-file', keyFile];
+  const args = [programOf('colonnade'), 'events', 'publish', 'order', '--key-file', keyFile];
   const env = { COLONNADE_URL: world.stack.api.url, TRACEPARENT: traceparent, TRACESTATE: tracestate };
-  return await promisify(execFile)(process.execPath, words, { env });
+  return await promisify(execFile)(process.execPath, args, { env });
 }
 
-const short = () => ({ id: crypto.randomUUID(), type: 'order' });
-const cloudEvent = () => ({ ...short(), specversion: '1.0', source: '/' });
-const binary = () =>
-  Object.fromEntries(Object.entries(cloudEvent()).map(([name, one]) => [`ce-${name}`, one]));
+const buildShortEvent = () => ({ id: crypto.randomUUID(), type: 'order' });
+const buildCloudEvent = () => ({ ...buildShortEvent(), specversion: '1.0', source: '/' });
+const buildBinaryHeaders = () =>
+  Object.fromEntries(Object.entries(buildCloudEvent()).map(([name, value]) => [`ce-${name}`, value]));
 
-const WAYS_IN: Record<string, (carrier: Carrier) => Promise<unknown>> = {
-  'a batch': (carrier) => overHttp([cloudEvent()], carrier),
+const ENTRY_POINTS: Record<string, (carrier: Carrier) => Promise<unknown>> = {
+  'a batch': (carrier) => publishOverHttp([buildCloudEvent()], carrier),
   'a pillar write': (carrier) => admin('POST /pillars', { tgt_type: 'root', name: 'a', value: 1 }, carrier),
-  'the CLI': withCli,
+  'the CLI': publishWithCli,
 };
-for (const [name, send] of Object.entries({ HTTP: overHttp, NATS: overNats })) {
-  WAYS_IN[`${name} headers in binary mode`] = (carrier) => send({}, { ...binary(), ...carrier });
-  for (const [form, build] of Object.entries({ 'the short form': short, 'a CloudEvent': cloudEvent })) {
-    WAYS_IN[`${name} headers on ${form}`] = (carrier) => send(build(), carrier);
-    WAYS_IN[`the attributes of ${form} over ${name}`] = (carrier) => send({ ...build(), ...carrier });
+for (const [name, send] of Object.entries({ HTTP: publishOverHttp, NATS: publishOverNats })) {
+  ENTRY_POINTS[`${name} headers in binary mode`] = (carrier) =>
+    send({}, { ...buildBinaryHeaders(), ...carrier });
+  for (const [form, build] of Object.entries({
+    'the short form': buildShortEvent,
+    'a CloudEvent': buildCloudEvent,
+  })) {
+    ENTRY_POINTS[`${name} headers on ${form}`] = (carrier) => send(build(), carrier);
+    ENTRY_POINTS[`the attributes of ${form} over ${name}`] = (carrier) => send({ ...build(), ...carrier });
   }
 }
 
-for (const [name, send] of Object.entries(WAYS_IN)) {
+for (const [name, send] of Object.entries(ENTRY_POINTS)) {
   test(`a trace runs from ${name} to every subscriber and hook`, async () => {
-    const traceId = await traced(send);
+    const traceId = await sendTraced(send);
     await eventually('the polled event', async () => {
       const polled = await poller.receive(1);
       for (const event of polled) receive('polled', event);
       return polled.some(({ traceparent }) => String(traceparent).includes(traceId));
     });
-    const ends = ['nats header', 'nats event', 'polled', 'deliver \\S+ > app: webhook', 'hook 10-tell'];
-    for (const end of [...ends, 'publish \\S+', 'enqueue \\S+']) {
-      const span = await collector.untilPath(traceId, new RegExp(`^app: send > .*${end}$`, 'u'));
-      assert.equal(span.traceState, STATE, end);
+    const leafSpans = ['nats header', 'nats event', 'polled', 'deliver \\S+ > app: webhook', 'hook 10-tell'];
+    for (const leafSpan of [...leafSpans, 'publish \\S+', 'enqueue \\S+']) {
+      const span = await collector.untilPath(traceId, new RegExp(`^app: send > .*${leafSpan}$`, 'u'));
+      assert.equal(span.traceState, TRACE_STATE, leafSpan);
     }
   });
 }
 
 test('each delivery attempt has a span, and a failure is logged with the trace', async () => {
   webhookStatus = 500;
-  const traceId = await traced((carrier) => overHttp({ id: 'refused', type: 'order' }, carrier));
+  const traceId = await sendTraced((carrier) => publishOverHttp({ id: 'refused', type: 'order' }, carrier));
   await poller.receive(1);
-  const attempt = (subscriber: string, number: number) =>
+  const waitForAttempt = (subscriber: string, number: number) =>
     eventually(`attempt ${number} for ${subscriber}`, async () =>
       collector.spans
         .filter((span) => span.traceId === traceId)
         .map(attributesOf)
-        .find((one) => one['colonnade.subscriber'] === subscriber && one['colonnade.attempt'] === number),
+        .find(
+          (attributes) =>
+            attributes['colonnade.subscriber'] === subscriber && attributes['colonnade.attempt'] === number,
+        ),
     );
-  await attempt('poller', 1);
+  await waitForAttempt('poller', 1);
   for (const number of [1, 2]) {
-    assert.partialDeepStrictEqual(await attempt('pushed', number), {
+    assert.partialDeepStrictEqual(await waitForAttempt('pushed', number), {
       'cloudevents.event_id': 'refused',
       'cloudevents.event_type': 'order',
       'http.response.status_code': 500,
       'error.type': '500',
     });
   }
-  const logged = new RegExp(`"trace_id":"${traceId}".*a webhook did not accept`, 'u');
-  await eventually('a log line', async () => logged.test(await readFile(world.stack.api.logFile, 'utf8')));
+  const logPattern = new RegExp(`"trace_id":"${traceId}".*a webhook did not accept`, 'u');
+  await eventually('a log line', async () =>
+    logPattern.test(await readFile(world.stack.api.logFile, 'utf8')),
+  );
 });
 
 test('an event with a malformed trace is delivered as it was sent', async () => {
-  const event = { ...cloudEvent(), traceparent: 'two\r\nlines' };
-  await overHttp(event);
+  const event = { ...buildCloudEvent(), traceparent: 'two\r\nlines' };
+  await publishOverHttp(event);
   const find = async () => (await poller.receive(1)).find(({ id }) => id === event.id);
   assert.equal((await eventually('the event', find)).traceparent, event.traceparent);
 });
@@ -169,9 +180,9 @@ test("a retried hook stays in its event's trace", async () => {
   const failsOnce = '#!/bin/sh\n[ $COLONNADE_EVENT_ID != retried ] || ! mkdir ../../failed-once\n';
   await writeFile(path.join(folder, '20-fail'), failsOnce, { mode: 0o755 });
   await writeFile(path.join(folder, '30-after'), '#!/bin/sh\n', { mode: 0o755 });
-  const traceId = await traced((carrier) => overHttp({ id: 'retried', type: 'order' }, carrier));
+  const traceId = await sendTraced((carrier) => publishOverHttp({ id: 'retried', type: 'order' }, carrier));
   const span = await collector.untilPath(traceId, /^app: send > .*hook 30-after$/u);
-  assert.equal(span.traceState, STATE);
+  assert.equal(span.traceState, TRACE_STATE);
 });
 
 test("spans name the service's version", () => {

@@ -23,12 +23,12 @@ import { waitFor } from '../support/wait-for.ts';
 
 const CLI = cliProgram();
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const dir = owned.use(await tempDir('expected')).path;
-const bus = owned.use(await startRealBus());
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const dir = resources.use(await tempDir('expected')).path;
+const bus = resources.use(await startRealBus());
 const storePath = path.join(dir, 'estate.sqlite');
-const health = owned.use(await startHealthApi(bus, { STORE_PATH: storePath, HOST_NAME: 'a' }));
+const health = resources.use(await startHealthApi(bus, { STORE_PATH: storePath, HOST_NAME: 'a' }));
 
 const start = (name: 'tls-rotator' | 'pillar-merger', env: Record<string, string>) =>
   startService({
@@ -38,8 +38,8 @@ const start = (name: 'tls-rotator' | 'pillar-merger', env: Record<string, string
     env: { NATS_URL: bus.nats.url, NATS_NKEY_SEED: bus.nkeySeedOf(name), ...env },
   });
 
-const until = (what: string, holds: () => Promise<unknown>) =>
-  waitFor(what, () => holds().then(() => true), { limitMs: 120_000, everyMs: 500 });
+const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
+  waitFor(description, () => assertion().then(() => true), { limitMs: 120_000, everyMs: 500 });
 
 async function colonnade(...args: string[]) {
   const nkeyFile = path.join(dir, 'operator.nk');
@@ -55,11 +55,11 @@ async function colonnade(...args: string[]) {
 }
 
 /** Waits until all the members are listed, and these are their only problems. */
-const untilDown = (report: () => Promise<HealthReport>, total: number, down: readonly string[]) =>
-  until(`${down.length} of ${total} members to be down`, async () => {
+const waitForMembersDown = (report: () => Promise<HealthReport>, total: number, down: readonly string[]) =>
+  waitUntilPasses(`${down.length} of ${total} members to be down`, async () => {
     const { members = [], problems } = await report();
-    const named = problems.filter(({ check }) => check === 'member').map(({ title }) => title);
-    assert.deepEqual([members.length, named.sort()], [total, down.toSorted()]);
+    const titles = problems.filter(({ check }) => check === 'member').map(({ title }) => title);
+    assert.deepEqual([members.length, titles.sort()], [total, down.toSorted()]);
   });
 
 test('a tls-rotator that is not ready, has a fast clock, and stays missing until it returns or is forgotten', async () => {
@@ -85,7 +85,7 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
   });
   await health.untilNamed('clock', /The clock of b is 3\d\d s ahead of the other hosts/u);
   await health.untilNamed('ready', /tls-rotator on b is running but not ready.*watches: /u);
-  await until('a refusal', () =>
+  await waitUntilPasses('a refusal', () =>
     assert.rejects(colonnade('health', '--forget', 'tls-rotator'), { stderr: /still running/u }),
   );
 
@@ -94,9 +94,11 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
   await health.api.kill('SIGKILL');
   await health.api.restart();
   await health.untilNamed('service', missing);
-  await until('status to say so', () => assert.rejects(colonnade('status'), { code: 8, stderr: missing }));
+  await waitUntilPasses('status to say so', () =>
+    assert.rejects(colonnade('status'), { code: 8, stderr: missing }),
+  );
   await rotator.restart();
-  await until('its return', async () => assert.doesNotMatch(await health.lines(), missing));
+  await waitUntilPasses('its return', async () => assert.doesNotMatch(await health.lines(), missing));
   await rotator.kill('SIGKILL');
   await health.untilNamed('service', missing);
 
@@ -109,11 +111,13 @@ test('a tls-rotator that is not ready, has a fast clock, and stays missing until
       streams.getMessage(AUDIT_STREAM, { seq: index + 1 }),
     ),
   );
-  const ofApi = records
-    .filter((one) => one?.subject === auditSubject('pillar-api'))
-    .map((one) => one?.string());
+  const apiRecords = records
+    .filter((record) => record?.subject === auditSubject('pillar-api'))
+    .map((record) => record?.string());
   assert.ok(
-    ofApi.some((text) => text?.includes('"verb":"delete"') && text.includes('/health/services/tls-rotator')),
+    apiRecords.some(
+      (text) => text?.includes('"verb":"delete"') && text.includes('/health/services/tls-rotator'),
+    ),
   );
 });
 
@@ -122,7 +126,9 @@ test('a service with fewer processes than deploy recorded', async () => {
   await provisioner.writeDeployNotes({ minimums: { 'pillar-api': 2 } });
   await health.untilNamed('instances', /pillar-api has 1 of its 2 processes/u);
   await provisioner.writeDeployNotes({ minimums: { 'pillar-api': 1 } });
-  await until('no problem', async () => assert.doesNotMatch(await health.lines(), /of its \d processes/u));
+  await waitUntilPasses('no problem', async () =>
+    assert.doesNotMatch(await health.lines(), /of its \d processes/u),
+  );
 });
 
 test('a Redis replica and a Sentinel that have died, even if the Sentinels may not list replicas', async () => {
@@ -137,12 +143,12 @@ test('a Redis replica and a Sentinel that have died, even if the Sentinels may n
     REDIS_SENTINELS: redis.sentinels.map(({ host, port }) => `${host}:${port}`).join(','),
     REDIS_SENTINEL_PASSWORD: redis.password,
   });
-  await untilDown(health.report, 6, []);
+  await waitForMembersDown(health.report, 6, []);
   const [replica, sentinel] = [redis.servers[2], redis.sentinels[2]];
   assert.ok(replica && sentinel);
   await Promise.all([replica.kill('SIGKILL'), sentinel.kill('SIGKILL')]);
   const lostSentinel = `The Sentinel member 127.0.0.1:${sentinel.port} does not answer`;
-  await untilDown(health.report, 6, [
+  await waitForMembersDown(health.report, 6, [
     `The Redis member 127.0.0.1:${replica.port} does not answer`,
     lostSentinel,
   ]);
@@ -156,18 +162,20 @@ test('a Redis replica and a Sentinel that have died, even if the Sentinels may n
   }
   await health.untilNamed('member', /The Redis member replica 2 is not in sync.*\+sentinel\|replicas/u);
   await replica.restart();
-  await untilDown(health.report, 6, [lostSentinel]);
+  await waitForMembersDown(health.report, 6, [lostSentinel]);
 });
 
 test('a MongoDB secondary that has died, until it is back', { skip: await skipWithoutMongod() }, async () => {
   await using mongo = await startReplicaSet();
-  await using own = await startHealthApi(bus, { STORE_URL: mongo.url.replace('/?', '/colonnade?') });
-  await untilDown(own.report, 3, []);
+  await using mongoHealth = await startHealthApi(bus, { STORE_URL: mongo.url.replace('/?', '/colonnade?') });
+  await waitForMembersDown(mongoHealth.report, 3, []);
   const primary = await mongo.primary();
-  const secondary = mongo.members.find((one) => one !== primary);
+  const secondary = mongo.members.find((member) => member !== primary);
   assert.ok(secondary);
   await secondary.kill('SIGKILL');
-  await untilDown(own.report, 3, [`The MongoDB member ${new URL(secondary.url).host} does not answer`]);
+  await waitForMembersDown(mongoHealth.report, 3, [
+    `The MongoDB member ${new URL(secondary.url).host} does not answer`,
+  ]);
   await secondary.restart();
-  await untilDown(own.report, 3, []);
+  await waitForMembersDown(mongoHealth.report, 3, []);
 });

@@ -44,7 +44,7 @@ test('every service gives its flows to its bus and its jobs, so that no consumer
   const calls = services.flatMap(({ file, text }) =>
     [...text.matchAll(/\b(?:connectService|connectBus|startJobs)\(/gu)].map(({ index }) => ({
       file,
-      call: callAt(text, index),
+      call: extractCall(text, index),
     })),
   );
   assert.ok(calls.length >= 12);
@@ -64,11 +64,11 @@ test('every flow is fed by something', () => {
 });
 
 /** Returns the call that starts at `index`, up to its closing parenthesis. */
-function callAt(text: string, index: number): string {
+function extractCall(text: string, index: number): string {
   let depth = 0;
-  for (let at = text.indexOf('(', index); at < text.length; at++) {
-    if (text[at] === '(') depth += 1;
-    if (text[at] === ')' && --depth === 0) return text.slice(index, at + 1);
+  for (let position = text.indexOf('(', index); position < text.length; position++) {
+    if (text[position] === '(') depth += 1;
+    if (text[position] === ')' && --depth === 0) return text.slice(index, position + 1);
   }
   return text.slice(index);
 }

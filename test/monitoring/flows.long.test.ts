@@ -22,12 +22,12 @@ const ALERTS = path.join(import.meta.dirname, '../../infra/monitoring/alerts.yam
 const withoutPromtool =
   findOnPath('promtool', process.env).length === 0 && 'install promtool, which comes with Prometheus';
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const { path: dir } = owned.use(await tempDir('flows'));
-const receiver = owned.use(await startWebhook());
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const { path: dir } = resources.use(await tempDir('flows'));
+const receiver = resources.use(await startWebhook());
 const shop = { status: 500, missing: new Set<unknown>() };
-const shopServer = owned.use(
+const shopServer = resources.use(
   createServer((request, response) => {
     shop.missing[shop.status === 200 ? 'delete' : 'add'](request.headers['webhook-id']);
     request.resume();
@@ -41,7 +41,7 @@ const writePolicy = (level: string) =>
   writeFile(auditPolicyFile, `apiVersion: audit.k8s.io/v1\nkind: Policy\nrules: [{level: ${level}}]\n`);
 await writePolicy('Metadata');
 const auditWebhookFile = await writeKubeconfig(dir, { server: `${receiver.url}/hunter2` });
-const world = owned.use(
+const world = resources.use(
   await stackForTests({
     auditPolicyFile,
     auditWebhookFile,
@@ -59,9 +59,10 @@ const { adminToken } = stack.secrets;
 const { admin, register } = outsideOf(stack);
 await register('shop', { subscription: { events: ['pillar.*'], webhook: shopUrl } });
 const { lines, warnings, untilNamed } = watchHealth(stack.api.url, adminToken);
-const until = (what: string, holds: () => Promise<unknown>) =>
-  waitFor(what, () => holds().then(() => true), { limitMs: 180_000, everyMs: 1000 });
-const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
+  waitFor(description, () => assertion().then(() => true), { limitMs: 180_000, everyMs: 1000 });
+const waitUntilCleared = (line: RegExp) =>
+  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
 
 /** Runs a command that has no API token, and returns its result whatever the exit code. */
 function runCli(...args: string[]): Promise<{ code?: number; stdout: string; stderr: string }> {
@@ -70,7 +71,7 @@ function runCli(...args: string[]): Promise<{ code?: number; stdout: string; std
     COLONNADE_NATS_URL: stack.nats.url,
     COLONNADE_NATS_NKEY_FILE: stack.secrets.busNkeyFiles.operator,
   };
-  return run(process.execPath, [cliProgram(), ...args], { env }).catch((ended) => ended);
+  return run(process.execPath, [cliProgram(), ...args], { env }).catch((error) => error);
 }
 
 /** Returns everything that `status` prints when it must judge by itself. */
@@ -82,12 +83,12 @@ async function readStatus(): Promise<string> {
 
 /** Has Prometheus evaluate the shipped rules as if pillar-api's current metrics had lasted for three minutes. */
 async function assertWebhookAlerts(count: 0 | 1): Promise<void> {
-  const answer = await fetch(`${stack.api.url}/metrics`, {
+  const response = await fetch(`${stack.api.url}/metrics`, {
     headers: { authorization: `Bearer ${adminToken}` },
   });
-  const input_series = [...(await answer.text()).matchAll(/^(colonnade_health_problem\{.*\}) (\S+)$/gmu)].map(
-    ([, series, value]) => ({ series, values: `${value}+0x5` }),
-  );
+  const input_series = [
+    ...(await response.text()).matchAll(/^(colonnade_health_problem\{.*\}) (\S+)$/gmu),
+  ].map(([, series, value]) => ({ series, values: `${value}+0x5` }));
   const expr = 'count(ALERTS{alertstate="firing",severity="critical",about=~".*webhook"}) or vector(0)';
   const promql_expr_test = [{ expr, eval_time: '3m', exp_samples: [{ labels: '{}', value: count }] }];
   const file = path.join(dir, 'rules.json');
@@ -107,13 +108,13 @@ describe('flows', { concurrency: true }, () => {
     const written = await admin('POST /pillars', { tgt_type: 'root', name: 'motd', value: 'hello' });
     await untilNamed('failing', withError);
     assert.doesNotMatch(await lines(), /hunter2/u);
-    await until('status to report it and fail', async () => {
+    await waitUntilPasses('status to report it and fail', async () => {
       const { code, stderr } = await runCli('status');
       assert.match(stderr, withError);
       assert.equal(code, 8);
     });
     await t.test('Prometheus alerts', { skip: withoutPromtool }, async () => {
-      await until('the alert', () => lines().then(() => assertWebhookAlerts(1)));
+      await waitUntilPasses('the alert', () => lines().then(() => assertWebhookAlerts(1)));
     });
     await using browser = withoutBrowser ? undefined : await launchBrowser();
     const tab = browser && (await openTab(browser, stack.api.url));
@@ -124,11 +125,13 @@ describe('flows', { concurrency: true }, () => {
     });
 
     await receiver.start();
-    await until('delivery', async () => assert.ok(receiver.ids().includes(written.headers.get('audit-id'))));
-    await untilGone(/webhook/u);
-    await until('status to clear', async () => assert.doesNotMatch(await readStatus(), problem));
+    await waitUntilPasses('delivery', async () =>
+      assert.ok(receiver.ids().includes(written.headers.get('audit-id'))),
+    );
+    await waitUntilCleared(/webhook/u);
+    await waitUntilPasses('status to clear', async () => assert.doesNotMatch(await readStatus(), problem));
     await t.test('the alert ends', { skip: withoutPromtool }, async () => {
-      await until('no alert', () => lines().then(() => assertWebhookAlerts(0)));
+      await waitUntilPasses('no alert', () => lines().then(() => assertWebhookAlerts(0)));
     });
     await t.test('the console clears', { skip: withoutBrowser }, async () => {
       await tab?.page.getByText(problem).first().waitFor({ state: 'detached' });
@@ -136,31 +139,31 @@ describe('flows', { concurrency: true }, () => {
   });
 
   test('merges and HTTP requests that keep failing are reported, and clear without more traffic', async () => {
-    const [bridge, stranger] = [
+    const [bridge, strictBridge] = [
       world.bridge(await world.addMaster('salt')),
       world.bridge(await world.addMaster('strict')),
     ];
-    await until('a merge', async () =>
+    await waitUntilPasses('a merge', async () =>
       assert.ok((await bridge.ask({ minionId: 'web-1', pillarenv: 'base' })).ok),
     );
     const secret = { tgt_type: 'root', name: 'db', is_secret: true, value: 'hunter2' };
     await admin('POST /pillars', secret);
     await stack.kms.kill('SIGKILL');
-    await until('both problems', async () => {
+    await waitUntilPasses('both problems', async () => {
       const [, refused] = await Promise.all([
         bridge.ask({ minionId: 'web-1', pillarenv: 'base' }),
-        stranger.ask({ minionId: 'not/a minion', pillarenv: 'base' }),
+        strictBridge.ask({ minionId: 'not/a minion', pillarenv: 'base' }),
         admin('POST /pillars', { ...secret, name: 'other' }),
       ]);
       assert.equal(refused.ok || refused.error.code, 'bad_request');
-      const said = await lines();
-      assert.match(said, /Merges for the master salt keep failing.*crypto-kms/u);
-      assert.match(said, /HTTP requests keep failing.*POST \/pillars: .*crypto-kms/u);
+      const healthText = await lines();
+      assert.match(healthText, /Merges for the master salt keep failing.*crypto-kms/u);
+      assert.match(healthText, /HTTP requests keep failing.*POST \/pillars: .*crypto-kms/u);
     });
     assert.doesNotMatch(await lines(), /master strict keep failing|hunter2/u);
     await repaired.promise;
     await stack.kms.restart();
-    await untilGone(/(master salt|HTTP requests) keep failing/u);
+    await waitUntilCleared(/(master salt|HTTP requests) keep failing/u);
   });
 
   test('files that a service cannot reload are reported until they are repaired', async (t) => {
@@ -175,41 +178,46 @@ describe('flows', { concurrency: true }, () => {
     await untilNamed('failing', /reload \S*kubeconfig keep failing.*Reported by audit-sink/u);
     await writePolicy('Metadata');
     await writeFile(auditWebhookFile, kubeconfig);
-    await untilGone(/reload/u);
+    await waitUntilCleared(/reload/u);
   });
 
   test("a subscriber's repaired webhook gets its events long before their next attempt", async () => {
     for (const name of ['first', 'second'])
       await admin('POST /pillars', { tgt_type: 'root', name, value: 1 });
-    await until('two refusals', async () => assert.ok(shop.missing.size >= 2));
+    await waitUntilPasses('two refusals', async () => assert.ok(shop.missing.size >= 2));
     shop.status = 200;
-    await until('an empty inbox', async () => {
+    await waitUntilPasses('an empty inbox', async () => {
       const { waiting, unacknowledged } = await admin('GET /services/shop/subscription');
       assert.deepEqual([shop.missing.size, waiting, unacknowledged], [0, 0, 0]);
     });
   });
 
   test('a hook that hangs is reported before it is killed, and its reader still counts as active', async () => {
-    const [hook, mayEnd] = [path.join(stack.hooksDir, 'pillar-changed', '10-hangs'), path.join(dir, 'end')];
+    const [hook, releaseFile] = [
+      path.join(stack.hooksDir, 'pillar-changed', '10-hangs'),
+      path.join(dir, 'end'),
+    ];
     await mkdir(path.dirname(hook), { recursive: true });
-    const script = `#!/bin/sh\n# HOOK_WARN_TIMEOUT = 1 ms\nuntil [ -e ${mayEnd} ]; do sleep 1; done\n`;
+    const script = `#!/bin/sh\n# HOOK_WARN_TIMEOUT = 1 ms\nuntil [ -e ${releaseFile} ]; do sleep 1; done\n`;
     await writeFile(hook, script, { mode: 0o755 });
     await admin('POST /pillars', { tgt_type: 'root', name: 'hooked', value: 1 });
     await untilNamed('waiting', /held up by the hook pillar-changed\/10-hangs have waited/u, 'warnings');
     // This event answers the reader's last open pull.
     await admin('POST /pillars', { tgt_type: 'root', name: 'behind', value: 1 });
-    await until('an active reader', async () =>
+    await waitUntilPasses('an active reader', async () =>
       assert.doesNotMatch(await readStatus(), /EVENTS\S* has no active reader/u),
     );
-    await writeFile(mayEnd, '');
-    await until('no warning', async () => assert.doesNotMatch(await warnings(), /10-hangs/u));
-    await untilGone(/10-hangs/u);
+    await writeFile(releaseFile, '');
+    await waitUntilPasses('no warning', async () => assert.doesNotMatch(await warnings(), /10-hangs/u));
+    await waitUntilCleared(/10-hangs/u);
   });
 });
 
 test('a removed audit log is reported with the command that shows the gap, and no longer verifies', async () => {
   const verify = () => runCli('audit', 'verify', '--log', stack.auditLog);
-  await until('an anchor', async () => assert.match((await verify()).stdout, /anchors that agree +[1-9]/u));
+  await waitUntilPasses('an anchor', async () =>
+    assert.match((await verify()).stdout, /anchors that agree +[1-9]/u),
+  );
   // A rename removes all the files at once.
   await rename(path.dirname(stack.auditLog), `${path.dirname(stack.auditLog)}.gone`);
   await untilNamed('dropping', /audit records? dropped.*"colonnade audit find --verb gap"/u);

@@ -13,12 +13,14 @@ import { waitFor } from '../support/wait-for.ts';
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
-const KEEP = { TASKS_KEEP_DAYS: '2', TOKENS_KEEP_DAYS: '2', PENDING_MINIONS_KEEP_DAYS: '2' };
+const RETENTION_ENV = { TASKS_KEEP_DAYS: '2', TOKENS_KEEP_DAYS: '2', PENDING_MINIONS_KEEP_DAYS: '2' };
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const host = owned.use(await createFaultyHost(owned.use(await tempDir('growth')).path, {}));
-const world = owned.use(await stackForTests({ env: { ...host.env, ...KEEP, REQUEST_BUDGET_MS: '30000' } }));
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const host = resources.use(await createFaultyHost(resources.use(await tempDir('growth')).path, {}));
+const world = resources.use(
+  await stackForTests({ env: { ...host.env, ...RETENTION_ENV, REQUEST_BUDGET_MS: '30000' } }),
+);
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const { report, lines, warnings } = watchHealth(admin.url, admin.token);
@@ -28,8 +30,8 @@ await writeEstate(world.api).minion('lab', 'web-1', ['web']);
 await ok(admin, 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
 await ok(admin, 'PUT /review', { enabled: true }, ANY);
 
-const until = (what: string, holds: () => Promise<unknown>) =>
-  waitFor(what, () => holds().then(() => true), { limitMs: 60_000, everyMs: 250 });
+const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
+  waitFor(description, () => assertion().then(() => true), { limitMs: 60_000, everyMs: 250 });
 const list = async (route: string, field = 'id') =>
   ((await ok(admin, `GET ${route}`)).items as Row[]).map((row) => row[field]).sort();
 const isInKms = ({ id }: Row) => existsSync(path.join(stack.dir, 'kms', 'readers', `${id}.json`));
@@ -38,24 +40,25 @@ const createToken = async (sub: string, expires_in_s = 3600) => {
   return { id, token, url: admin.url };
 };
 
-async function createTask(more = {}): Promise<unknown> {
+async function createTask(overrides = {}): Promise<unknown> {
   const pillars = [{ name: 'password', value: 'correct horse', is_secret: true }];
-  return (await ok(admin, 'POST /tasks', { tpl_id: 'deploy', collections: ['web'], pillars, ...more })).id;
+  return (await ok(admin, 'POST /tasks', { tpl_id: 'deploy', collections: ['web'], pillars, ...overrides }))
+    .id;
 }
 
-async function passTime(ms: number): Promise<void> {
+async function advanceTime(ms: number): Promise<void> {
   await host.passTime(ms);
-  await until('the new date', async () => {
+  await waitUntilPasses('the new date', async () => {
     assert.ok(host.nowMs() - Date.parse((await report()).at) < HOUR_MS);
     await ok(admin, 'GET /keys');
   });
 }
 
 /** A round that the passing time cuts short is repeated only after another hour. */
-const untilSwept = (holds: () => Promise<void>) =>
-  until('the sweep', () =>
-    holds().catch(async (error: unknown) => {
-      await passTime(1.1 * HOUR_MS);
+const waitForSweep = (assertion: () => Promise<void>) =>
+  waitUntilPasses('the sweep', () =>
+    assertion().catch(async (error: unknown) => {
+      await advanceTime(1.1 * HOUR_MS);
       throw error;
     }),
   );
@@ -67,7 +70,7 @@ test('a service that runs out of enrollments is a warning, which names one to de
   await ok({ ...admin, token: first.token }, 'POST /identity/enrol');
   for (let count = 1; count < 13; count++) await enroll();
   const warning = new RegExp(`shop has 13 of its 16 enrollments.*service unenrol shop ${first.id}`, 'u');
-  await until('the warning', async () => assert.match(await warnings(), warning));
+  await waitUntilPasses('the warning', async () => assert.match(await warnings(), warning));
   await ok(admin, `DELETE /services/shop/enrolments/${first.id}`);
   assert.doesNotMatch(await warnings(), /enrollments/u);
 });
@@ -76,28 +79,28 @@ test('an audit log that will not reach its configured age is a warning', async (
   for (let days = 1; days <= 10; days++)
     await writeFile(namesOf(stack.auditLog).rotatedAt(nextStamp([], host.nowMs() - days * DAY_MS)), '');
   const warning = /about 11\d days instead of 366.*AUDIT_LOG_MAXBACKUP to \d{3}/u;
-  await until('the warning', async () => assert.match(await warnings(), warning));
+  await waitUntilPasses('the warning', async () => assert.match(await warnings(), warning));
   assert.doesNotMatch(await lines(), /AUDIT_LOG_MAXBACKUP/u);
 });
 
 test('retention waits until a new date has held for a day', async () => {
   const [task, token] = [await createTask({ expires_in_s: 3600 }), await createToken('early')];
   await host.setClockAhead(30 * DAY_MS);
-  for (let round = 0; round < 2; round++) await passTime(2 * HOUR_MS);
+  for (let round = 0; round < 2; round++) await advanceTime(2 * HOUR_MS);
   const find = async () => [
     (await list('/tasks')).includes(task),
     (await list('/tokens')).includes(token.id),
     isInKms(token),
   ];
   assert.deepEqual(await find(), [true, true, true]);
-  await passTime(DAY_MS);
-  await untilSwept(async () => assert.deepEqual(await find(), [false, false, false]));
+  await advanceTime(DAY_MS);
+  await waitForSweep(async () => assert.deepEqual(await find(), [false, false, false]));
 });
 
 test('retention deletes old tasks, tokens and pending minions, and keeps whatever is still needed', async () => {
-  const [ended, live] = [await createTask(), await createTask()];
+  const [endedTask, liveTask] = [await createTask(), await createTask()];
   const recent = await createTask({ expires_in_s: 3 * 86_400 - 3600 });
-  await ok(admin, `POST /tasks/${ended}/state`, { state: 'succeeded' });
+  await ok(admin, `POST /tasks/${endedTask}/state`, { state: 'succeeded' });
   const [idle, valid] = [await createToken('idle'), await createToken('valid', 30 * 86_400)];
   const presented = await createToken('presented');
   await ok(await createToken('maker'), 'POST /tokens', { sub: 'made', roles: ['viewer'] });
@@ -107,16 +110,16 @@ test('retention deletes old tasks, tokens and pending minions, and keeps whateve
   await ok(admin, 'PUT /protections/web', { collection: 'web', approvers: ['valid'] }, NEW);
 
   for (let round = 0; round < 2; round++) {
-    await passTime(1.5 * DAY_MS);
+    await advanceTime(1.5 * DAY_MS);
     assert.equal((await ask(presented, 'GET /whoami')).status, 401);
   }
-  await untilSwept(async () => {
-    assert.deepEqual(await list('/tasks'), [live, recent].sort());
+  await waitForSweep(async () => {
+    assert.deepEqual(await list('/tasks'), [liveTask, recent].sort());
     const users = ['author', 'bootstrap-admin', 'made', 'maker', 'presented', 'valid'];
     assert.deepEqual(await list('/tokens', 'sub'), users);
     assert.deepEqual([idle, valid].map(isInKms), [false, true]);
     assert.deepEqual(await list('/inventories', 'minion_id'), ['web-1']);
   });
-  const record = new RegExp(`^(?=.*"verb":"delete").*/tasks/${ended}`, 'mu');
+  const record = new RegExp(`^(?=.*"verb":"delete").*/tasks/${endedTask}`, 'mu');
   await waitFor('the audit record', async () => record.test(await readFile(stack.auditLog, 'utf8')));
 });

@@ -36,61 +36,66 @@ import { waitFor } from '../support/wait-for.ts';
 const CLI = cliProgram();
 const DAY_MS = 86_400_000;
 const MIB = 1024 * 1024;
-const PATIENT = { limitMs: 120_000, everyMs: 500 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const own = owned.use(await tempDir('health')).path;
-const { path: dir } = owned.use(skipWithoutMount() ? await tempDir('stack') : await smallDisk(128));
-const ca = makeCa(own, 'Own CA');
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const scratchDir = resources.use(await tempDir('health')).path;
+const { path: dir } = resources.use(skipWithoutMount() ? await tempDir('stack') : await smallDisk(128));
+const ca = makeCa(scratchDir, 'Own CA');
 const ingest = ca.issue('ingest');
 const sinkEnv = { INGEST_TLS_CERT_FILE: ingest.certFile };
 const apiEnv = { INBOX_EVENTS: '10', OUTBOX_MAX_AGE_MS: '5000', MASTER_SILENCE_S: '8' };
-const [bridgeKeyFile, oldKeyFile] = [path.join(dir, 'secrets/bridge-key'), path.join(own, 'old-bridge-key')];
+const [bridgeKeyFile, oldKeyFile] = [
+  path.join(dir, 'secrets/bridge-key'),
+  path.join(scratchDir, 'old-bridge-key'),
+];
 const oldKey = createBridgeKey();
 await writeFile(oldKeyFile, oldKey, { mode: 0o600 });
 const mergerEnv = { BRIDGE_KEY_FILES: `${bridgeKeyFile},${oldKeyFile}` };
-const ownEnv: Record<string, object> = {
+const envByService: Record<string, object> = {
   'audit-sink': sinkEnv,
   'pillar-api': apiEnv,
   'pillar-merger': mergerEnv,
 };
-const hostOf = (service: string) => (['hook-runner', 'audit-sink'].includes(service) ? 'first' : 'second');
-const stack = owned.use(
+const getHostName = (service: string) =>
+  ['hook-runner', 'audit-sink'].includes(service) ? 'first' : 'second';
+const stack = resources.use(
   await startStack({
     dir,
     report: () => {},
     exchangePort: 0,
     maxSharedFilesBytes: MIB,
     env: async ({ name }) => ({
-      HOST_NAME: hostOf(name),
-      ...ownEnv[name],
+      HOST_NAME: getHostName(name),
+      ...envByService[name],
     }),
   }),
 );
 const { admin, register } = outsideOf(stack);
-const seedOf = (user: BusUser) => stack.secrets.busNkeys[user].seed;
+const getNkeySeed = (user: BusUser) => stack.secrets.busNkeys[user].seed;
 const connectAs = async (user: BusUser) =>
-  owned.adopt(
+  resources.adopt(
     await connect({
       servers: stack.nats.url,
-      authenticator: nkeyAuthenticator(Buffer.from(seedOf(user))),
+      authenticator: nkeyAuthenticator(Buffer.from(getNkeySeed(user))),
       inboxPrefix: inboxPrefix(user),
     }),
     (connection) => connection.close(),
   );
 const logger = { info() {}, warn() {}, error() {} };
-const login = { servers: stack.nats.url, nkeySeed: seedOf('provisioner'), name: 'test', logger };
-const provisioner = owned.use(await connectBus({ ...login, user: 'provisioner' }));
+const login = { servers: stack.nats.url, nkeySeed: getNkeySeed('provisioner'), name: 'test', logger };
+const provisioner = resources.use(await connectBus({ ...login, user: 'provisioner' }));
 const { streams } = await jetstreamManager(await connectAs('provisioner'), { checkAPI: false });
 
 const { lines, untilNamed, warnings: readWarnings } = watchHealth(stack.api.url, stack.secrets.adminToken);
-const until = (what: string, holds: () => Promise<unknown>) =>
-  waitFor(what, () => holds().then(() => true), PATIENT);
-const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
+  waitFor(description, () => assertion().then(() => true), LONG_WAIT);
+const waitUntilCleared = (line: RegExp) =>
+  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
 
 /** Shrinks a stream so that `share` of it is used, until the result is disposed of. */
-async function squeeze(name: string, share: number) {
+async function shrinkStream(name: string, share: number) {
   const { config, state } = await streams.info(name);
   await streams.update(name, { max_bytes: Math.ceil(state.bytes / share) });
   return {
@@ -99,20 +104,20 @@ async function squeeze(name: string, share: number) {
 }
 
 /** Retries `status`, because it collects responses for only a second and a busy machine can miss that window. */
-function untilStatusSays(fault: RegExp) {
+function waitForStatusProblem(pattern: RegExp) {
   const env = {
-    HOME: own,
+    HOME: scratchDir,
     COLONNADE_NATS_URL: stack.nats.url,
     COLONNADE_NATS_NKEY_FILE: stack.secrets.busNkeyFiles.operator,
   };
   const run = () => promisify(execFile)(process.execPath, [CLI, 'status'], { env });
-  return until(`status to say ${fault}`, () => assert.rejects(run, { code: 8, stderr: fault }));
+  return waitUntilPasses(`status to say ${pattern}`, () => assert.rejects(run, { code: 8, stderr: pattern }));
 }
 
 const inDays = (days: number) => new Date(Date.now() + days * DAY_MS).toISOString();
-const endingIn = (days: number) =>
+const issueCertExpiringIn = (days: number) =>
   ca.issue('ingest', { notAfter: inDays(days).replaceAll(/[-:T]|\.\d+/gu, '') });
-const ANY = { 'if-match': '*' };
+const ANY_VERSION = { 'if-match': '*' };
 const shop = await register('shop', { types: [{ type: 'note' }] });
 const publish = async (count: number, data: string) => {
   const events = Array.from({ length: count }, () => ({ id: crypto.randomUUID(), type: 'note', data }));
@@ -122,10 +127,10 @@ const publish = async (count: number, data: string) => {
 test('a new installation has no problems, even with a new inbox or a full stream of handled events', async () => {
   await register('new', { subscription: { events: ['pillar.*'] } });
   await publish(100, 'small');
-  await until('no problem', async () => assert.equal(await lines(), ''));
-  await using _full = await squeeze('EVENTS_EXTERNAL', 1);
+  await waitUntilPasses('no problem', async () => assert.equal(await lines(), ''));
+  await using _full = await shrinkStream('EVENTS_EXTERNAL', 1);
   const { max_bytes } = (await streams.info('EVENTS_EXTERNAL')).config;
-  await until('a report of the small stream', async () => {
+  await waitUntilPasses('a report of the small stream', async () => {
     const report = await admin('GET /health');
     const stream = report.streams.find(({ name }: { name: string }) => name === 'EVENTS_EXTERNAL');
     assert.deepEqual([stream.max_bytes, report.problems], [max_bytes, []]);
@@ -139,19 +144,19 @@ test('an inbox that fills up, and the events that then wait in their stream, eve
   await publish(2, 'small');
   for (let i = 0; i < 5; i++) await publish(1, 'x'.repeat(60_000));
   {
-    await using _filling = await squeeze('EVENTS_EXTERNAL', 0.18);
-    await until('an early warning', async () => {
+    await using _filling = await shrinkStream('EVENTS_EXTERNAL', 0.18);
+    await waitUntilPasses('an early warning', async () => {
       assert.match(await readWarnings(), /subscriber away is behind.* 1\d% .*subscription delete away/u);
     });
   }
-  await using _full = await squeeze('EVENTS_EXTERNAL', 0.9);
+  await using _full = await shrinkStream('EVENTS_EXTERNAL', 0.9);
   await untilNamed('stream', /EVENTS_EXTERNAL is [78]\d % full of events waiting for the inbox of away/u);
   await stack.exchange?.kill('SIGKILL');
   await untilNamed('service', /The exchange is unreachable/u);
   await untilNamed('stream', /EVENTS_EXTERNAL is \d+ % full of events waiting for the exchange/u);
   await stack.exchange?.restart();
-  await untilGone(/exchange/u);
-  await admin('DELETE /services/away/subscription', undefined, ANY);
+  await waitUntilCleared(/exchange/u);
+  await admin('DELETE /services/away/subscription', undefined, ANY_VERSION);
 });
 
 test('an event whose hook fails, and a hook that loses its execute bit', async () => {
@@ -163,13 +168,13 @@ test('an event whose hook fails, and a hook that loses its execute bit', async (
   await untilNamed('hook', /The hook 10-fails failed.*"colonnade hooks run external-event" clears this/u);
   await chmod(hook, 0o644);
   await untilNamed('skipped_hook', /The hook external-event\/10-fails is skipped.*chmod \+x/u, 'warnings');
-  await untilGone(/is skipped/u);
+  await waitUntilCleared(/is skipped/u);
   const veto = path.join(stack.hooksDir, 'node-pre-deletion', '10-vetoes');
   await mkdir(path.dirname(veto), { recursive: true });
   await rename(hook, veto);
   await untilNamed('skipped_hook', /The hook node-pre-deletion\/10-vetoes is skipped/u);
   await rm(veto);
-  await untilGone(/is skipped/u);
+  await waitUntilCleared(/is skipped/u);
   const folder = path.join(stack.hooksDir, 'tls-rotated');
   await rm(folder, { recursive: true, force: true });
   await writeFile(folder, '');
@@ -178,7 +183,7 @@ test('an event whose hook fails, and a hook that loses its execute bit', async (
 });
 
 test('certificates, tokens and a backup that are about to expire, and a master that stops sending requests', async () => {
-  const expiring = endingIn(3);
+  const expiring = issueCertExpiringIn(3);
   await writeFile(ingest.certFile, expiring.cert);
   await admin('POST /tokens', { sub: 'ending', roles: ['viewer'], expires_in_s: 14 * 86_400 + 1 });
   const credentials = await registerMaster(
@@ -191,7 +196,7 @@ test('certificates, tokens and a backup that are about to expire, and a master t
   const { redisUser: username, redisPassword: password } = credentials;
   const { host, port } = stack.redis;
   await using bridge = connectBridge({ host, port, username, password, master: 'salt', token });
-  await until('a merge', () => bridge.ask({ minionId: 'web-1', pillarenv: 'base' }));
+  await waitUntilPasses('a merge', () => bridge.ask({ minionId: 'web-1', pillarenv: 'base' }));
   await provisioner.writeDeployNotes({
     certificates: [{ name: 'routes-ca', is_ca: true, ends_at_ms: Date.now() }],
   });
@@ -205,10 +210,10 @@ test('certificates, tokens and a backup that are about to expire, and a master t
   await provisioner.writeDeployNotes({ backupAt: inDays(0), certificates: [] });
   await provisioner.writeDeployNotes({ backupAt: inDays(-9) });
   await writeFile(ingest.certFile, ingest.cert);
-  await untilGone(/backup|certificate/u);
+  await waitUntilCleared(/backup|certificate/u);
 
   await untilNamed('silent_master', /The master salt has not received a pillar since 20/u);
-  await until('the master to count as asking', async () => {
+  await waitUntilPasses('the master to count as asking', async () => {
     await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
     assert.doesNotMatch(await lines(), /has not received a pillar/u);
   });
@@ -227,7 +232,7 @@ test('a reference into a whole secret that only a merge can detect as broken, un
   const create = (pillar: object) => admin('POST /pillars', { tgt_type: 'root', ...pillar });
   await create({ name: 'db', is_secret: true, value: { password: 'hunter2' } });
   const { pid } = await create({ name: 'app', outline: { login: { '!secret-ref': 'db:pasword' } } });
-  await until('a failed merge', async () => {
+  await waitUntilPasses('a failed merge', async () => {
     const reply = await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
     assert.match(reply.ok ? '' : reply.error.message, /^app:login: /u);
   });
@@ -236,10 +241,14 @@ test('a reference into a whole secret that only a merge can detect as broken, un
     /Merges fail for 1 minion\. refs\/web-1 \(pillarenv base\): app:login: .*db:pasword/u,
   );
   assert.doesNotMatch(await lines(), /hunter2|References are broken/u);
-  await admin(`PUT /pillars/${pid}/outline`, { outline: { login: { '!secret-ref': 'db:password' } } }, ANY);
-  await untilGone(/Merges fail/u);
+  await admin(
+    `PUT /pillars/${pid}/outline`,
+    { outline: { login: { '!secret-ref': 'db:password' } } },
+    ANY_VERSION,
+  );
+  await waitUntilCleared(/Merges fail/u);
   await untilNamed('failed_minions', /The last request of 1 minion failed\. refs\/web-1/u);
-  await until('the failure to clear', async () => {
+  await waitUntilPasses('the failure to clear', async () => {
     await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
     assert.doesNotMatch(await lines(), /refs\/web-1/u);
   });
@@ -254,14 +263,14 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
   await admitMaster(stack.redis, credentials);
   const { redisUser: username, redisPassword: password, token } = credentials;
   const { host, port } = stack.redis;
-  const askWith = async (key: string) => {
+  const requestWithKey = async (key: string) => {
     const bridgeKey = publicBridgeKey(key, 'the key');
     await using bridge = connectBridge({ host, port, username, password, master: 'late', token, bridgeKey });
     await bridge.ask({ minionId: 'web-1', pillarenv: 'base' });
   };
   // The operator has already removed the old key from this folder, which also has two masters that never ask.
   const newKey = (await readFile(bridgeKeyFile, 'utf8')).trim();
-  const file = path.join(own, 'colonnade.yaml');
+  const file = path.join(scratchDir, 'colonnade.yaml');
   await writeFile(file, 'kubernetes: colonnade\nimage: colonnade\nurl: https://colonnade.example\n');
   const options = { version: '', signal: new AbortController().signal, say() {}, createSecrets: true };
   const site = { ...openInstallation(file, options), url: stack.api.url, apiToken: stack.secrets.adminToken };
@@ -272,42 +281,42 @@ test('a master that is forgotten while the bridge key is rotated, until it gets 
   const installed = [
     { part: 'pillar-merger', files: { 'bridge-key': newKey, 'old-bridge-key': oldKey } },
   ] as const;
-  const untilApplyAsksAbout = (masters: string[]) =>
-    until('the question of apply', async () =>
+  const waitForApplyWarning = (masters: string[]) =>
+    waitUntilPasses('the question of apply', async () =>
       assert.deepEqual(await mastersLosingKey(site, installed, []), masters),
     );
-  const untilDoctorSays = (wanted: RegExp) =>
-    until(`doctor to say ${wanted}`, async () => {
+  const waitForDoctorFinding = (expected: RegExp) =>
+    waitUntilPasses(`doctor to say ${expected}`, async () => {
       const [finding] = await examineBridgeKeys(stack.api.url, Promise.resolve(site));
-      assert.match(`${finding?.ok ? 'passes' : 'fails'}: ${finding?.detail}`, wanted);
+      assert.match(`${finding?.ok ? 'passes' : 'fails'}: ${finding?.detail}`, expected);
     });
 
-  await until('a merge', () => askWith(oldKey));
+  await waitUntilPasses('a merge', () => requestWithKey(oldKey));
   await untilNamed('bridge_key', /The master late uses an old bridge key/u);
-  await untilDoctorSays(/^passes: The master late uses an old bridge key/u);
-  await untilApplyAsksAbout(['idle', 'late']);
+  await waitForDoctorFinding(/^passes: The master late uses an old bridge key/u);
+  await waitForApplyWarning(['idle', 'late']);
 
   await writeFile(oldKeyFile, createBridgeKey());
   await stack.mergers[0]?.kill('SIGKILL');
   await stack.mergers[0]?.restart();
-  await until('a refusal', () => assert.rejects(askWith(oldKey), /not sealed/u));
+  await waitUntilPasses('a refusal', () => assert.rejects(requestWithKey(oldKey), /not sealed/u));
   await untilNamed('bridge_key', /The master late uses an unknown bridge key.*COLONNADE_NOT_SEALED/u);
-  await untilDoctorSays(/^fails: The master late uses an unknown bridge key/u);
+  await waitForDoctorFinding(/^fails: The master late uses an unknown bridge key/u);
 
   // A master that goes back to plain requests no longer needs a key.
   await using plain = connectBridge({ host, port, username, password, master: 'late', token });
-  await until('a merge', () => plain.ask({ minionId: 'web-1', pillarenv: 'base' }));
-  await untilGone(/bridge key/u);
-  await until('a refusal', () => assert.rejects(askWith(oldKey), /not sealed/u));
+  await waitUntilPasses('a merge', () => plain.ask({ minionId: 'web-1', pillarenv: 'base' }));
+  await waitUntilCleared(/bridge key/u);
+  await waitUntilPasses('a refusal', () => assert.rejects(requestWithKey(oldKey), /not sealed/u));
   await untilNamed('bridge_key', /The master late uses an unknown bridge key/u);
 
-  await until('a merge', () => askWith(newKey));
-  await untilApplyAsksAbout(['idle']);
-  await untilGone(/bridge key/u);
-  await untilDoctorSays(/^passes: no master/u);
+  await waitUntilPasses('a merge', () => requestWithKey(newKey));
+  await waitForApplyWarning(['idle']);
+  await waitUntilCleared(/bridge key/u);
+  await waitForDoctorFinding(/^passes: no master/u);
   site.secrets.put('old-bridge-key', oldKey);
-  await untilApplyAsksAbout([]);
-  await untilDoctorSays(/^passes: idle has not used the new key yet/u);
+  await waitForApplyWarning([]);
+  await waitForDoctorFinding(/^passes: idle has not used the new key yet/u);
 });
 
 test('a Redis that has stopped, until it is back', async () => {
@@ -317,15 +326,15 @@ test('a Redis that has stopped, until it is back', async () => {
     /pillar-merger on second cannot use Redis\. Salt gets no pillars.*not connected/u,
   );
   await stack.redis.restart();
-  await untilGone(/cannot use Redis/u);
+  await waitUntilCleared(/cannot use Redis/u);
 });
 
 test('one of two mergers that has died', async () => {
   const second = await stack.startMerger();
-  const merger = { service: 'pillar-merger', host: hostOf('pillar-merger') };
+  const merger = { service: 'pillar-merger', host: getHostName('pillar-merger') };
   await provisioner.writeDeployNotes({ placement: [merger, merger] });
   await provisioner.provisionStreams({});
-  await until('both mergers', async () => {
+  await waitUntilPasses('both mergers', async () => {
     const { processes } = await admin('GET /health');
     assert.equal(processes.filter(({ service }: typeof merger) => service === merger.service).length, 2);
   });
@@ -336,7 +345,7 @@ test('one of two mergers that has died', async () => {
 test('a lost host and the services it ran, and a second hook-runner that leads', async () => {
   const services = ['audit-sink', 'crypto-kms', 'pillar-api', 'pillar-merger', 'hook-runner'];
   await provisioner.writeDeployNotes({
-    placement: services.map((service) => ({ service, host: hostOf(service) })),
+    placement: services.map((service) => ({ service, host: getHostName(service) })),
   });
   await provisioner.provisionStreams({});
   const lost = [stack.hooks, stack.sink];
@@ -346,9 +355,9 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
     /The host first does not answer\. It ran audit-sink, hook-runner\..*audit searches fail.*refreshes.*deletions.*serve: generation.*minions aren't refreshed/u,
   );
   await Promise.all(lost.map((service) => service.restart()));
-  await untilGone(/does not answer|missing/u);
+  await waitUntilCleared(/does not answer|missing/u);
 
-  const nkeySeed = seedOf('hook-runner');
+  const nkeySeed = getNkeySeed('hook-runner');
   await using other = await connectBus({ ...login, user: 'hook-runner', nkeySeed, hostName: 'second' });
   await using _leader = await other.serve(
     { name: 'hook-runner', version: VERSION, description: 'leads too' },
@@ -358,13 +367,13 @@ test('a lost host and the services it ran, and a second hook-runner that leads',
 });
 
 test('a service reads the certificate that its NATS server presents', async () => {
-  const { certFile, keyFile } = endingIn(3);
+  const { certFile, keyFile } = issueCertExpiringIn(3);
   await using nats = await natsForTests({
     configText: `tls { cert_file: "${certFile}", key_file: "${keyFile}" }`,
   });
-  const servers = listServers('NATS', nats.url, 4222).map((one) => ({ ...one, greets: true }));
+  const servers = listServers('NATS', nats.url, 4222).map((server) => ({ ...server, greets: true }));
   const read = createVitalsReader({ servers, certificateFiles: [ca.certFile] });
-  await until('both certificates', async () => {
+  await waitUntilPasses('both certificates', async () => {
     const { certificates = [] } = await read();
     assert.deepEqual(
       certificates.map(({ name, ends_at_ms }) => [name, Math.round((ends_at_ms - Date.now()) / DAY_MS)]),
@@ -378,10 +387,10 @@ test('a service reads the certificate that its NATS server presents', async () =
 
 test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWithoutMount() }, async () => {
   const filler = path.join(dir, 'filler');
-  const fill = async (leftBytes: number) => {
+  const fill = async (freeBytes: number) => {
     await rm(filler, { force: true });
     const { bavail, bsize } = await statfs(dir);
-    await writeFile(filler, Buffer.alloc(bavail * bsize - leftBytes)).catch(() => {});
+    await writeFile(filler, Buffer.alloc(bavail * bsize - freeBytes)).catch(() => {});
   };
   await fill(24 * MIB);
   for (const service of ['pillar-api', 'audit-sink', 'crypto-kms', 'hook-runner'])
@@ -396,11 +405,13 @@ test('a full disk, and a NATS that stores nothing afterwards', { skip: skipWitho
   const write = () => admin('POST /pillars', { tgt_type: 'root', name: `n${Date.now()}`, value: 1 });
   assert.equal((await write()).status, 503);
   await untilNamed('storing', /NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
-  await untilStatusSays(/NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
+  await waitForStatusProblem(/NATS stores nothing in AUDIT\..*restart colonnade-nats/u);
   await stack.nats.restart();
-  await until('the test to reconnect', () => Promise.all([provisioner.ping(), streams.info('EVENTS')]));
-  await until('a write', async () => assert.equal((await write()).status, 201));
-  await untilGone(/stores nothing|disk|is unreachable|is not responding|does not answer/u);
+  await waitUntilPasses('the test to reconnect', () =>
+    Promise.all([provisioner.ping(), streams.info('EVENTS')]),
+  );
+  await waitUntilPasses('a write', async () => assert.equal((await write()).status, 201));
+  await waitUntilCleared(/stores nothing|disk|is unreachable|is not responding|does not answer/u);
 });
 
 test('the reader of the second audit log, and every stream that refuses messages when it is full', async () => {
@@ -410,7 +421,7 @@ test('the reader of the second audit log, and every stream that refuses messages
     'reader',
     /No audit-sink is writing the copy of the audit log\. Start the audit-sink with AUDIT_LOG_COPY/u,
   );
-  await untilStatusSays(/AUDIT\/copy has no active reader/u);
+  await waitForStatusProblem(/AUDIT\/copy has no active reader/u);
   const writes = [
     // Check this subject first, because audit-sink turns the next message into a dead letter, which must not arrive
     // while the stream is shrunk.
@@ -424,11 +435,11 @@ test('the reader of the second audit log, and every stream that refuses messages
   const filled: string[] = [];
   for (const [user, subject] of writes) {
     const { stream } = await jetstream(await connectAs(user)).publish(subject, Buffer.alloc(MIB / 2));
-    await squeeze(stream, 0.8);
+    await shrinkStream(stream, 0.8);
     filled.push(stream);
   }
-  await until('events', async () => assert.ok((await streams.info('EVENTS')).state.bytes > 0));
-  await squeeze('EVENTS', 1);
+  await waitUntilPasses('events', async () => assert.ok((await streams.info('EVENTS')).state.bytes > 0));
+  await shrinkStream('EVENTS', 1);
   await admin('POST /pillars', { tgt_type: 'root', name: 'waits', value: 1 });
   for (const name of [...filled, 'EVENTS'])
     await untilNamed('stream', new RegExp(`The stream ${name} is \\d+ % full`, 'u'));

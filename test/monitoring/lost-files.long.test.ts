@@ -12,7 +12,7 @@ import { stackForTests, writeEstate } from '../support/stack.ts';
 import { runInPipe } from '../support/terminal.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const PATIENT = { limitMs: 120_000, everyMs: 2000 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 2000 };
 
 const world = await stackForTests();
 after(() => world[Symbol.asyncDispose]());
@@ -30,52 +30,56 @@ const env = {
 const colonnade = (...args: string[]) =>
   runInPipe([process.execPath, cliProgram(), ...args], { env, cwd: stack.dir });
 
-const askHealth = async () => (await health.report()).problems;
-const askStatus = async (): Promise<HealthProblem[]> =>
+const fetchHealthProblems = async () => (await health.report()).problems;
+const fetchStatusProblems = async (): Promise<HealthProblem[]> =>
   JSON.parse((await colonnade('status', '--json')).stdout).problems;
 
 /** Waits until exactly `count` processes report lost files, and returns their advice. */
-function untilReported(count: number, named = /(?:)/u, ask = askHealth): Promise<string[]> {
+function waitForAdvice(
+  count: number,
+  pattern = /(?:)/u,
+  fetchProblems = fetchHealthProblems,
+): Promise<string[]> {
   const read = async () => {
-    const found = (await ask()).filter(({ check }) => check === 'restart');
-    const advice = found.map(({ detail }) => detail);
-    assert.equal(found.filter(({ urgency }) => urgency === 'now').length, count, advice.join('\n'));
-    assert.match(advice.join('\n'), named);
+    const problems = (await fetchProblems()).filter(({ check }) => check === 'restart');
+    const advice = problems.map(({ detail }) => detail);
+    assert.equal(problems.filter(({ urgency }) => urgency === 'now').length, count, advice.join('\n'));
+    assert.match(advice.join('\n'), pattern);
     return advice;
   };
-  return waitFor(`${count} reports of lost files`, read, PATIENT);
+  return waitFor(`${count} reports of lost files`, read, LONG_WAIT);
 }
 
 async function followAndRestart(advice: readonly string[]): Promise<void> {
-  const named = services.filter(({ pid }) => advice.join().includes(`"kill -USR2 ${pid}"`));
-  assert.equal(named.length, advice.length);
-  for (const service of named) await service.kill('SIGUSR2');
-  await untilReported(0);
-  for (const service of named) await service.restart();
+  const mentionedServices = services.filter(({ pid }) => advice.join().includes(`"kill -USR2 ${pid}"`));
+  assert.equal(mentionedServices.length, advice.length);
+  for (const service of mentionedServices) await service.kill('SIGUSR2');
+  await waitForAdvice(0);
+  for (const service of mentionedServices) await service.restart();
 }
 
 /** Stores a secret, and returns a function that checks that it can still be read. */
 async function storeSecret(name: string) {
   const { pid } = await writeEstate(api).pillar({ tgt_type: 'root' }, name, `value of ${name}`, true);
   return async () => {
-    const { value } = await waitFor(name, () => api.call('POST', `/pillars/${pid}/reveal`), PATIENT);
+    const { value } = await waitFor(name, () => api.call('POST', `/pillars/${pid}/reveal`), LONG_WAIT);
     assert.equal((value as { value: string }).value, `value of ${name}`);
   };
 }
 
 test('a renamed audit log is reported until it is moved to where health says', async () => {
   await storeSecret('audited');
-  const lists = async () => (await colonnade('audit', 'list')).stdout.includes('audited');
-  await waitFor('the record', lists, PATIENT);
+  const isAuditListed = async () => (await colonnade('audit', 'list')).stdout.includes('audited');
+  await waitFor('the record', isAuditListed, LONG_WAIT);
   await rename(stack.auditLog, `${stack.auditLog}.1`);
   await storeSecret('later');
   const { code, stderr } = await colonnade('audit', 'list');
   assert.match(stderr, /warning: 1 file of the audit log was moved or deleted/u);
   assert.equal(code, 0);
-  const findPlace = async () => /\/\S+audit-\S+\.log/u.exec(await health.warnings())?.[0];
-  await rename(`${stack.auditLog}.1`, await waitFor('the warning', findPlace, PATIENT));
-  await waitFor('the warning to end', async () => (await findPlace()) === undefined, PATIENT);
-  assert.ok(await lists());
+  const findLogPath = async () => /\/\S+audit-\S+\.log/u.exec(await health.warnings())?.[0];
+  await rename(`${stack.auditLog}.1`, await waitFor('the warning', findLogPath, LONG_WAIT));
+  await waitFor('the warning to end', async () => (await findLogPath()) === undefined, LONG_WAIT);
+  assert.ok(await isAuditListed());
   assert.doesNotMatch((await colonnade('audit', 'list')).stderr, /moved or deleted/u);
   assert.equal((await colonnade('audit', 'verify', '--log', stack.auditLog)).code, 0);
 });
@@ -87,7 +91,7 @@ test('deleted keys and credentials are written back, and secrets survive the res
     await rm(file);
   const assertReadable = await storeSecret('meanwhile');
   await health.untilNamed('restart', /root-key is missing/u);
-  await followAndRestart(await untilReported(services.length, /v000001\.json is missing/u));
+  await followAndRestart(await waitForAdvice(services.length, /v000001\.json is missing/u));
   await assertReadable();
 });
 
@@ -95,17 +99,17 @@ test('a deleted store is written back, including its last change', async () => {
   const assertReadable = await storeSecret('last');
   await rm(stack.storePath);
   assert.match((await colonnade('health')).stderr, /does not exist.*"colonnade status"/su);
-  await followAndRestart(await untilReported(1, /estate\.sqlite is missing/u, askStatus));
+  await followAndRestart(await waitForAdvice(1, /estate\.sqlite is missing/u, fetchStatusProblems));
   await assertReadable();
 });
 
 soakTest("an overwritten root key, the whole state folder and the store's log are recovered", async () => {
   const assertReadable = await storeSecret('everything');
   await writeFile(secrets.rootKeyFile, randomBytes(32).toString('base64'));
-  await untilReported(1, /root-key holds a different key/u);
+  await waitForAdvice(1, /root-key holds a different key/u);
   await rm(path.join(stack.dir, 'kms'), { recursive: true });
   await rm(`${stack.storePath}-wal`);
-  const advice = await untilReported(2, /has lost its -wal file/u, askStatus);
+  const advice = await waitForAdvice(2, /has lost its -wal file/u, fetchStatusProblems);
   for (const file of [secrets.rootKeyFile, stack.storePath]) await rename(file, `${file}.aside`);
   await followAndRestart(advice);
   await assertReadable();

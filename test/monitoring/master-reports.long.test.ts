@@ -15,17 +15,17 @@ import { stackForTests, writeEstate } from '../support/stack.ts';
 import { tempDir } from '../support/temp.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const PATIENT = { limitMs: 120_000, everyMs: 500 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
 const MINUTE_MS = 60_000;
 const DRIVER = path.join(import.meta.dirname, 'report_driver.py');
 const MINIONS = ['db', 'old', 'web'];
 
 const python = await ensureVenv('cryptography', ['cryptography==50.0.2', 'redis==8.1.0'], '3.14');
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const dir = owned.use(await tempDir('master-reports')).path;
-const clock = owned.use(await createFaultyHost(dir, {}));
-const world = owned.use(await stackForTests({ env: { ...clock.env, GENERATION_DEBOUNCE_MS: '50' } }));
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const dir = resources.use(await tempDir('master-reports')).path;
+const clock = resources.use(await createFaultyHost(dir, {}));
+const world = resources.use(await stackForTests({ env: { ...clock.env, GENERATION_DEBOUNCE_MS: '50' } }));
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const estate = writeEstate(world.api);
@@ -49,32 +49,36 @@ async function run(
   return JSON.parse(stdout);
 }
 
-const until = (what: string, holds: () => Promise<unknown>) =>
-  waitFor(what, () => holds().then(() => true), PATIENT);
-const succeed = (host: string, step?: Step) =>
-  until(`an answer for ${host}`, async () => assert.equal((await run(host, step)).error, undefined));
+const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
+  waitFor(description, () => assertion().then(() => true), LONG_WAIT);
+const runUntilSuccess = (host: string, step?: Step) =>
+  waitUntilPasses(`an answer for ${host}`, async () =>
+    assert.equal((await run(host, step)).error, undefined),
+  );
 const keyFile = (host: string, id = '') => path.join(dir, host, 'minions', id);
 const clearMarks = (host: string) =>
   rm(path.join(dir, host, 'colonnade-marks'), { recursive: true, force: true });
-const show = (id: string) => ok(admin, `GET /masters/lab/minions/${id}`);
+const fetchMinion = (id: string) => ok(admin, `GET /masters/lab/minions/${id}`);
 const list = async (query: string) =>
   ((await ok(admin, `GET /minions?${query}`)).items as Row[]).map(({ id }) => id);
-const untilListed = (query: string, ids: string[]) =>
-  until(query, async () => assert.deepEqual(await list(query), ids));
-const untilWarned = (line: RegExp) =>
-  until(String(line), async () => assert.match(await health.warnings(), line));
+const waitUntilListed = (query: string, ids: string[]) =>
+  waitUntilPasses(query, async () => assert.deepEqual(await list(query), ids));
+const waitForWarning = (line: RegExp) =>
+  waitUntilPasses(String(line), async () => assert.match(await health.warnings(), line));
 
 async function refreshAll(): Promise<void> {
-  await waitFor('the generations to end', () => areGenerationsIdle(world.api), PATIENT);
-  for (const id of MINIONS) await succeed('b', { ask: id });
-  await untilListed('state=current', MINIONS);
+  await waitFor('the generations to end', () => areGenerationsIdle(world.api), LONG_WAIT);
+  for (const id of MINIONS) await runUntilSuccess('b', { ask: id });
+  await waitUntilListed('state=current', MINIONS);
 }
 
-async function skip(minutes: number): Promise<void> {
+async function advanceMinutes(minutes: number): Promise<void> {
   aheadMs += minutes * MINUTE_MS;
   const dueMs = Date.now() + aheadMs;
   await clock.setClockAhead(aheadMs);
-  await until('the new date', async () => assert.ok(Date.parse((await health.report()).at) >= dueMs));
+  await waitUntilPasses('the new date', async () =>
+    assert.ok(Date.parse((await health.report()).at) >= dueMs),
+  );
 }
 
 for (const host of ['a', 'b']) {
@@ -85,51 +89,61 @@ for (const host of ['a', 'b']) {
 }
 for (const id of [...MINIONS, 'ssh-host']) await estate.minion('lab', id, []);
 await estate.minion('other', 'old', []);
-const own = await estate.pillar({ tgt_type: 'minion', master: 'lab', minion_id: 'old' }, 'pw', 'first', true);
+const minionSecret = await estate.pillar(
+  { tgt_type: 'minion', master: 'lab', minion_id: 'old' },
+  'pw',
+  'first',
+  true,
+);
 
 test('a minion is gone once both hosts lack its key, and an empty folder proves nothing', async () => {
   await refreshAll();
-  for (const host of ['a', 'b']) await succeed(host);
+  for (const host of ['a', 'b']) await runUntilSuccess(host);
   await rm(keyFile('a', 'old'));
-  await succeed('a');
+  await runUntilSuccess('a');
   assert.deepEqual(await list('gone=true'), []);
 
   await rm(keyFile('b'), { recursive: true });
   await mkdir(keyFile('b'));
-  await succeed('b');
+  await runUntilSuccess('b');
   assert.deepEqual(await list('gone=true'), []);
-  await untilWarned(/lab lists no Salt keys on b@.*there are no accepted keys/u);
+  await waitForWarning(/lab lists no Salt keys on b@.*there are no accepted keys/u);
 
   for (const id of ['db', 'web']) await writeFile(keyFile('b', id), `key of ${id}\r\n`);
-  await succeed('b');
+  await runUntilSuccess('b');
   assert.deepEqual([await list('gone=true'), await list('rekeyed=true')], [['old'], []]);
-  await untilListed('state=current', MINIONS);
-  await untilListed('state=current&gone=false', ['db', 'web']);
+  await waitUntilListed('state=current', MINIONS);
+  await waitUntilListed('state=current&gone=false', ['db', 'web']);
   assert.equal((await ask(admin, 'GET /minions?gone=yes')).status, 422);
 });
 
 test('only a request with an accepted key brings it back, and a new key warns until its secrets change', async () => {
-  const before = await show('old');
-  await succeed('a', { ask: 'old' });
-  await until('the request', async () =>
-    assert.notEqual((await show('old')).unseen_since, before.unseen_since),
+  const before = await fetchMinion('old');
+  await runUntilSuccess('a', { ask: 'old' });
+  await waitUntilPasses('the request', async () =>
+    assert.notEqual((await fetchMinion('old')).unseen_since, before.unseen_since),
   );
-  assert.equal((await show('old')).key_gone_since, before.key_gone_since);
+  assert.equal((await fetchMinion('old')).key_gone_since, before.key_gone_since);
 
   await writeFile(keyFile('a', 'old'), 'the key of another machine');
-  await succeed('a', { ask: 'old' });
-  await untilListed('gone=true', []);
-  await succeed('a');
+  await runUntilSuccess('a', { ask: 'old' });
+  await waitUntilListed('gone=true', []);
+  await runUntilSuccess('a');
   assert.deepEqual(await list('rekeyed=true'), ['old']);
-  await untilWarned(/Salt key of 1 minion has changed.*colonnade exposure --minion lab\/old/u);
-  await world.api.call('POST', `/pillars/${own.pid}/replace`, { value: 'second' }, { 'if-match': own.etag });
+  await waitForWarning(/Salt key of 1 minion has changed.*colonnade exposure --minion lab\/old/u);
+  await world.api.call(
+    'POST',
+    `/pillars/${minionSecret.pid}/replace`,
+    { value: 'second' },
+    { 'if-match': minionSecret.etag },
+  );
   assert.doesNotMatch(await health.warnings(), /Salt key/u);
-  await untilListed('state=behind', ['old']);
+  await waitUntilListed('state=behind', ['old']);
 });
 
 test('a malformed, oversized or unauthenticated report is refused, and changes no minion', async () => {
   const redis = new Redis({ ...login, enableReadyCheck: false });
-  owned.defer(() => redis.disconnect());
+  resources.defer(() => redis.disconnect());
   const summary = { causes: [], failures: [{ id: 'web', cause: 'timeout', age_ms: 0 }] };
   const valid = { v: 1, event: 'master_status', master: 'lab', host: 'c', token: lab.token, sent_at_ms: 1 };
   const send = async (change: object) => {
@@ -147,7 +161,7 @@ test('a malformed, oversized or unauthenticated report is refused, and changes n
     [{ token: other.token }, 'unauthorized'],
     [{ token: undefined }, 'unauthorized'],
   ] as const)
-    await until(code, async () => assert.equal(await send(change), code));
+    await waitUntilPasses(code, async () => assert.equal(await send(change), code));
   assert.deepEqual([await list('state=failed'), await list('gone=true')], [[], []]);
 });
 
@@ -161,42 +175,42 @@ test('each broken credential is named, until the host reports again', async () =
     [{ options: { buget_ms: 1 } }, /configuration of its host a@\S+: unknown option buget_ms/u],
     [{ marks: { web: 'inventory_token' } }, /grains of 1 minion.*--inventories-of lab/u],
   ] as const)
-    await until(String(line), async () => {
+    await waitUntilPasses(String(line), async () => {
       await run('a', step);
       assert.match(await health.lines(), line);
     });
   await health.untilNamed('master_fault', /lab\/web: the master's host a@.* inventory_token_file/u);
   await clearMarks('a');
-  await succeed('a');
+  await runUntilSuccess('a');
   assert.doesNotMatch(await health.lines(), /cannot get pillars/u);
 });
 
 test("a minion fails when its master's clock is wrong, and an old mark doesn't undo a later success", async () => {
-  await until('the refusal', async () =>
+  await waitUntilPasses('the refusal', async () =>
     assert.equal((await run('a', { ask: 'db', aheadMs: -10 * MINUTE_MS })).error, 'expired'),
   );
-  await until('its state', async () =>
-    assert.match(JSON.stringify((await show('db')).error), /synchronize/u),
+  await waitUntilPasses('its state', async () =>
+    assert.match(JSON.stringify((await fetchMinion('db')).error), /synchronize/u),
   );
   await refreshAll();
-  await succeed('a');
+  await runUntilSuccess('a');
   assert.deepEqual(await list('state=failed'), []);
 });
 
 test('a lost refresh is handed back after ten minutes, and is a warning after an hour', async () => {
   await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello');
-  await untilListed('state=behind', MINIONS);
-  await until('the refresh', async () => {
-    const { lacks_generation: id } = await show('web');
+  await waitUntilListed('state=behind', MINIONS);
+  await waitUntilPasses('the refresh', async () => {
+    const { lacks_generation: id } = await fetchMinion('web');
     assert.equal((await ok(admin, `GET /generations/${id}`)).refresh, 'notified');
   });
   await rm(keyFile('a', 'old'));
-  await until('nothing to repair', async () => assert.deepEqual((await run('a')).behind, []));
-  await skip(11);
-  await until('the repair', async () => assert.deepEqual((await run('a')).behind, ['db', 'web']));
+  await waitUntilPasses('nothing to repair', async () => assert.deepEqual((await run('a')).behind, []));
+  await advanceMinutes(11);
+  await waitUntilPasses('the repair', async () => assert.deepEqual((await run('a')).behind, ['db', 'web']));
   assert.doesNotMatch(await health.warnings(), /followed/u);
-  await skip(50);
-  await untilWarned(/No minion of the master lab has followed the refresh/u);
+  await advanceMinutes(50);
+  await waitForWarning(/No minion of the master lab has followed the refresh/u);
   await refreshAll();
   assert.doesNotMatch(await health.warnings(), /followed/u);
   assert.deepEqual(await list('master=lab&unseen_s=3000'), ['ssh-host']);
@@ -204,17 +218,17 @@ test('a lost refresh is handed back after ten minutes, and is a warning after an
 
 test('a master that stops reporting is a problem, and its minions are no longer current', async () => {
   assert.equal((await run('a', { options: { password: 'wrong' } })).behind, undefined);
-  await until('the silence', async () => {
-    await skip(2);
+  await waitUntilPasses('the silence', async () => {
+    await advanceMinutes(2);
     assert.match(await health.lines(), /lab has stopped reporting.*no longer count as current/u);
   });
   assert.doesNotMatch(await health.lines(), /master other/u);
   assert.deepEqual([await list('state=current'), (await health.report()).minions?.current], [[], 0]);
-  assert.ok((await show('web')).master_silent_since);
+  assert.ok((await fetchMinion('web')).master_silent_since);
 
-  await succeed('b');
-  await untilListed('state=current', MINIONS);
-  await untilWarned(/lab has sent no report from a@/u);
-  await succeed('a');
+  await runUntilSuccess('b');
+  await waitUntilListed('state=current', MINIONS);
+  await waitForWarning(/lab has sent no report from a@/u);
+  await runUntilSuccess('a');
   assert.doesNotMatch((await health.lines()) + (await health.warnings()), /master lab/u);
 });

@@ -15,49 +15,50 @@ import { stackForTests, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { installRelease, RELEASES } from '../upgrade/release.ts';
 
-const PATIENT = { limitMs: 120_000, everyMs: 250 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 250 };
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const world = owned.use(await stackForTests({ syncAlways: true, env: { GENERATION_DEBOUNCE_MS: '50' } }));
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const world = resources.use(await stackForTests({ syncAlways: true, env: { GENERATION_DEBOUNCE_MS: '50' } }));
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const estate = writeEstate(world.api);
 const bridge = world.bridge(await world.addMaster('lab'));
 const { lines, untilNamed } = watchHealth(admin.url, admin.token);
 
-const until = (what: string, holds: () => Promise<unknown>) =>
-  waitFor(what, () => holds().then(() => true), PATIENT);
-const untilGone = (line: RegExp) => until(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
-const untilIdle = () => waitFor('the generations to end', () => areGenerationsIdle(world.api), PATIENT);
+const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
+  waitFor(description, () => assertion().then(() => true), LONG_WAIT);
+const waitUntilCleared = (line: RegExp) =>
+  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch(await lines(), line));
+const waitUntilIdle = () => waitFor('the generations to end', () => areGenerationsIdle(world.api), LONG_WAIT);
 const readHealth = async () => (await ok(admin, 'GET /health')) as unknown as HealthReport;
 const refresh = (minionId: string) =>
-  until(`a pillar for ${minionId}`, async () =>
+  waitUntilPasses(`a pillar for ${minionId}`, async () =>
     assert.ok((await bridge.ask({ minionId, pillarenv: 'auto' })).ok),
   );
 
 /** Waits until exactly these minions are in a state other than `current`. */
-const untilStates = (wanted: Record<string, string>) =>
-  until(JSON.stringify(wanted), async () => {
+const waitForStates = (expected: Record<string, string>) =>
+  waitUntilPasses(JSON.stringify(expected), async () => {
     const items = (await ok(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items as Row[];
-    assert.deepEqual(Object.fromEntries(items.map(({ id, state }) => [id, state])), wanted);
+    assert.deepEqual(Object.fromEntries(items.map(({ id, state }) => [id, state])), expected);
   });
 
 /** Refreshes the minions as Salt would after a generation, until all are current. */
-const untilCurrent = (...minions: string[]) =>
-  until('all minions to be current', async () => {
+const refreshUntilCurrent = (...minions: string[]) =>
+  waitUntilPasses('all minions to be current', async () => {
     for (const id of minions) await refresh(id);
     assert.ok(await areGenerationsIdle(world.api));
     assert.deepEqual((await ok(admin, 'GET /minions?state=behind,failed,rejected,unknown')).items, []);
   });
 
-function attempt(line: string, token = admin.token) {
+function tryRun(line: string, token = admin.token) {
   const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: token };
   return runInProcess(line.split(' '), { env, cwd: stack.dir });
 }
 
 async function run(line: string): Promise<string> {
-  const { code, stdout, stderr } = await attempt(line);
+  const { code, stdout, stderr } = await tryRun(line);
   assert.equal(code, 0, stderr);
   return stdout;
 }
@@ -66,17 +67,17 @@ test("only a changed collection's members fall behind, and each is current after
   await estate.collection('web');
   await estate.minion('lab', 'db-1', []);
   for (const id of ['web-1', 'web-2']) await estate.minion('lab', id, ['web']);
-  await untilStates({ 'db-1': 'unknown', 'web-1': 'unknown', 'web-2': 'unknown' });
+  await waitForStates({ 'db-1': 'unknown', 'web-1': 'unknown', 'web-2': 'unknown' });
   assert.equal((await readHealth()).minions?.last_served_at, null);
-  await waitFor('a generation', async () => (await run('generation run --wait')) !== '', PATIENT);
-  await untilCurrent('db-1', 'web-1', 'web-2');
+  await waitFor('a generation', async () => (await run('generation run --wait')) !== '', LONG_WAIT);
+  await refreshUntilCurrent('db-1', 'web-1', 'web-2');
 
   await estate.pillar({ tgt_type: 'collection', collection_id: 'web' }, 'port', 80n);
-  await untilStates({ 'web-1': 'behind', 'web-2': 'behind' });
-  await until('the counts', async () =>
+  await waitForStates({ 'web-1': 'behind', 'web-2': 'behind' });
+  await waitUntilPasses('the counts', async () =>
     assert.match(await run('health'), /^problems +0\n.*\nminions +1 current, 2 behind\n/su),
   );
-  await until('two pages', async () => {
+  await waitUntilPasses('two pages', async () => {
     const first = await ok(admin, 'GET /masters/lab/minions?state=behind&limit=1');
     const second = await ok(
       admin,
@@ -86,15 +87,15 @@ test("only a changed collection's members fall behind, and each is current after
     assert.deepEqual([ids, second.next_cursor], [['web-1', 'web-2'], null]);
   });
   await refresh('web-1');
-  await untilStates({ 'web-2': 'behind' });
-  await until('the list', async () =>
+  await waitForStates({ 'web-2': 'behind' });
+  await waitUntilPasses('the list', async () =>
     assert.match(
       await run('minion list --state behind,failed'),
       /^MASTER.*\nlab +web-2 .* behind .* lacks generation 20\S+\n$/u,
     ),
   );
   await refresh('web-2');
-  await untilStates({});
+  await waitForStates({});
   assert.equal((await ask(admin, 'GET /minions?state=late')).status, 422);
 });
 
@@ -104,7 +105,7 @@ test('an empty list of states succeeds only if there were minions to judge', asy
   await estate.minion('lab', 'new-1', ['new']);
   const scoped_roles = [{ role: 'viewer', collections: ['web'] }];
   const team = String((await ok(admin, 'POST /tokens', { sub: 'team', scoped_roles })).token);
-  for (const [options, wanted, note, token] of [
+  for (const [options, expectedCode, note, token] of [
     ['--state failed --collection web', 0, /^$/u],
     ['--state failed --collection wbe', 3, /no such collection.*did you mean web/u],
     ['lba --state failed', 3, /master/u],
@@ -116,11 +117,11 @@ test('an empty list of states succeeds only if there were minions to judge', asy
     ['--collection web', 0, /^warning: .*scoped role/u, team],
     ['--collection empty', 0, /^$/u],
   ] as const) {
-    const { code, stderr } = await attempt(`minion list ${options}`, token);
-    assert.equal(code, wanted, `${options}: ${stderr}`);
+    const { code, stderr } = await tryRun(`minion list ${options}`, token);
+    assert.equal(code, expectedCode, `${options}: ${stderr}`);
     assert.match(stderr, note, options);
   }
-  await untilIdle();
+  await waitUntilIdle();
   await ok(admin, 'DELETE /masters/lab/minions/new-1', undefined, ANY);
 });
 
@@ -130,27 +131,27 @@ test('a vetoed minion is named until it is accepted, despite other changes and a
   await mkdir(path.dirname(hook), { recursive: true });
   await writeFile(hook, '#!/bin/sh\n[ "$RUDDER_NODE_ID" != db-7 ] || exit 3\n', { mode: 0o755 });
   await estate.minion('lab', 'db-7', []);
-  const named = /One minion keeps its old policies\..* lab\/db-7 /u;
-  await untilNamed('rejected', named);
+  const problemPattern = /One minion keeps its old policies\..* lab\/db-7 /u;
+  await untilNamed('rejected', problemPattern);
   // Otherwise the next change could share a generation with db-7, which would fail too.
-  await untilIdle();
+  await waitUntilIdle();
   assert.doesNotMatch(await lines(), /old policies.*old policies/su);
   await estate.pillar({ tgt_type: 'minion', minion_id: 'web-1', master: 'lab' }, 'own', 1n);
-  await untilGone(/The last generation failed|The hook 10-veto/u);
-  assert.match(await lines(), named);
+  await waitUntilCleared(/The last generation failed|The hook 10-veto/u);
+  assert.match(await lines(), problemPattern);
 
-  const all = [stack.nats, stack.kms, stack.sink, stack.api, stack.hooks, ...stack.mergers];
-  for (const part of all) await part.kill('SIGKILL');
+  const processes = [stack.nats, stack.kms, stack.sink, stack.api, stack.hooks, ...stack.mergers];
+  for (const part of processes) await part.kill('SIGKILL');
   await stack.nats.restart();
-  await Promise.all(all.slice(1).map((part) => part.restart()));
-  await untilNamed('rejected', named);
+  await Promise.all(processes.slice(1).map((part) => part.restart()));
+  await untilNamed('rejected', problemPattern);
   assert.notEqual((await readHealth()).minions?.last_served_at, null);
   assert.match(await run('minion get lab db-7'), /\nstate +rejected\n/u);
 
   await rm(hook);
-  await until('a generation', () => ok(admin, 'POST /generations'));
-  await untilGone(/db-7/u);
-  await untilCurrent('db-1', 'db-7', 'web-1', 'web-2');
+  await waitUntilPasses('a generation', () => ok(admin, 'POST /generations'));
+  await waitUntilCleared(/db-7/u);
+  await refreshUntilCurrent('db-1', 'db-7', 'web-1', 'web-2');
   await run('master set lab --serve live');
 });
 
@@ -170,7 +171,7 @@ test('a held inventory fails its minion, with the cause, until its next request 
   const viewer = await createToken(admin, 'viewer', 'viewer');
   await ok(admin, 'PUT /review', { enabled: true }, ANY);
   await ok(admin, 'PUT /protections/prod', { collection: 'web', approvers: ['lead'] }, NEW);
-  await untilCurrent('db-1', 'db-7', 'web-1', 'web-2');
+  await refreshUntilCurrent('db-1', 'db-7', 'web-1', 'web-2');
 
   assert.equal(
     (await ask(viewer, 'POST /inventories', { ...inventory('x'), minion_id: 'db-1' })).status,
@@ -178,15 +179,15 @@ test('a held inventory fails its minion, with the cause, until its next request 
   );
   const { status, detail } = await ask(sender, 'POST /inventories', inventory('FreeBSD'));
   assert.equal(status, 409);
-  await untilStates({ 'web-1': 'failed' });
+  await waitForStates({ 'web-1': 'failed' });
   await untilNamed(
     'failed_minions',
     /Requests are refused for 1 minion\. lab\/web-1: .*colonnade protection trust prod sender:inventories/u,
   );
   const { error } = await ok(admin, 'GET /masters/lab/minions/web-1');
   assert.deepEqual(error, { code: 'conflict', message: `its inventory was refused: ${detail}` });
-  await untilCurrent('web-1');
-  await untilGone(/web-1/u);
+  await refreshUntilCurrent('web-1');
+  await waitUntilCleared(/web-1/u);
 });
 
 test('100,000 outcomes for unregistered IDs add no rows, and a deleted minion loses its row', async () => {
@@ -206,10 +207,10 @@ test('100,000 outcomes for unregistered IDs add no rows, and a deleted minion lo
     code: 'unauthorized',
     reason: '',
   } as const;
-  for (let at = 0; at < 100_000; at += LIMITS.pageRows) {
+  for (let offset = 0; offset < 100_000; offset += LIMITS.pageRows) {
     const outcomes = Array.from({ length: LIMITS.pageRows }, (_, i) => ({
       ...refused,
-      id: `stranger-${at + i}`,
+      id: `stranger-${offset + i}`,
     }));
     await bus.request(estateNoteOutcomes, { outcomes, served: [] }, startCall(60_000));
   }
@@ -223,9 +224,9 @@ test('100,000 outcomes for unregistered IDs add no rows, and a deleted minion lo
 });
 
 test('while a 0.4.0 merger runs, states are unknown and merges keep working', async () => {
-  await untilIdle();
+  await waitUntilIdle();
   const { secrets } = stack;
-  const older = owned.use(
+  const olderMerger = resources.use(
     await startService({
       name: 'pillar-merger',
       main: path.join(await installRelease(RELEASES['0.4']), 'services/pillar-merger/src/main.ts'),
@@ -246,17 +247,17 @@ test('while a 0.4.0 merger runs, states are unknown and merges keep working', as
     'minion_states',
     /The states of minions are unknown\. An earlier release of pillar-merger/u,
   );
-  await untilStates({ 'db-1': 'unknown', 'web-1': 'unknown', 'web-2': 'unknown' });
-  await until('the older merger to answer', async () => {
+  await waitForStates({ 'db-1': 'unknown', 'web-1': 'unknown', 'web-2': 'unknown' });
+  await waitUntilPasses('the older merger to answer', async () => {
     await refresh('web-1');
     assert.match(
-      await (await fetch(`${older.url}/metrics`)).text(),
+      await (await fetch(`${olderMerger.url}/metrics`)).text(),
       /^colonnade_merger_requests_total\{.*"ok".*\} [1-9]/mu,
     );
   });
-  await older.kill('SIGTERM');
-  await untilCurrent('db-1', 'web-1', 'web-2');
-  await untilGone(/states of minions/u);
+  await olderMerger.kill('SIGTERM');
+  await refreshUntilCurrent('db-1', 'web-1', 'web-2');
+  await waitUntilCleared(/states of minions/u);
 });
 
 test('after a restore, the old states are ignored and every minion is compiled again', async () => {
@@ -268,31 +269,31 @@ test('after a restore, the old states are ignored and every minion is compiled a
   for (const service of stopped.toReversed()) await service.restart();
   assert.equal((await readHealth()).minions?.last_served_at, null);
   await refresh('db-1');
-  await untilStates({ 'web-1': 'unknown', 'web-2': 'unknown' });
+  await waitForStates({ 'web-1': 'unknown', 'web-2': 'unknown' });
   // A generation reports before it is listed.
-  await untilIdle();
+  await waitUntilIdle();
   // The last generation may be a retry, because the mergers started after pillar-api.
-  const since = ((await ok(admin, 'GET /generations')).items as Row[]).filter(
+  const newGenerations = ((await ok(admin, 'GET /generations')).items as Row[]).filter(
     ({ id }) => String(id) > beganAt,
   );
-  const generations = await Promise.all(since.map(({ id }) => ok(admin, `GET /generations/${id}`)));
+  const generations = await Promise.all(newGenerations.map(({ id }) => ok(admin, `GET /generations/${id}`)));
   assert.match(generations.map(({ causes }) => causes).join(), /to learn every minion's state/u);
 });
 
 test('a master whose Redis password was changed is named until it is served again', async () => {
   const credentials = await world.addMaster('west');
   await estate.minion('west', 'app-1', []);
-  const askOnce = async () => {
+  const requestPillar = async () => {
     await using client = world.bridge(credentials);
     return await client.ask({ minionId: 'app-1', pillarenv: 'auto' });
   };
   await admitMaster(stack.redis, { ...credentials, redisAclRules: ['resetpass', '>changed'] });
-  await until('the problem', async () => {
-    await assert.rejects(askOnce);
+  await waitUntilPasses('the problem', async () => {
+    await assert.rejects(requestPillar);
     assert.match(await lines(), /Redis refuses the password of the master west\./u);
   });
   await untilNamed('locked_out', /master west/u);
   await admitMaster(stack.redis, credentials);
-  await until('a pillar', async () => assert.ok((await askOnce()).ok));
-  await untilGone(/master west/u);
+  await waitUntilPasses('a pillar', async () => assert.ok((await requestPillar()).ok));
+  await waitUntilCleared(/master west/u);
 });

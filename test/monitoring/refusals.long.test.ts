@@ -9,47 +9,48 @@ import { watchHealth } from '../support/health.ts';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const PATIENT = { limitMs: 120_000, everyMs: 500 };
-const SHORTEST = { expires_in_s: 60 };
+const LONG_WAIT = { limitMs: 120_000, everyMs: 500 };
+const SHORTEST_EXPIRY = { expires_in_s: 60 };
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const world = owned.use(await stackForTests({ env: { MINIONS_PER_MASTER: '10' } }));
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const world = resources.use(await stackForTests({ env: { MINIONS_PER_MASTER: '10' } }));
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const bridge = world.bridge(await world.addMaster('lab'));
 const { lines, warnings, untilNamed } = watchHealth(admin.url, admin.token);
 
-const until = (what: string, holds: () => Promise<unknown>) =>
-  waitFor(what, () => holds().then(() => true), PATIENT);
-const untilWarned = (line: RegExp) => until(String(line), async () => assert.match(await warnings(), line));
-const untilCleared = (line: RegExp) =>
-  until(`no ${line}`, async () => assert.doesNotMatch((await lines()) + (await warnings()), line));
+const waitUntilPasses = (description: string, assertion: () => Promise<unknown>) =>
+  waitFor(description, () => assertion().then(() => true), LONG_WAIT);
+const waitForWarning = (line: RegExp) =>
+  waitUntilPasses(String(line), async () => assert.match(await warnings(), line));
+const waitUntilCleared = (line: RegExp) =>
+  waitUntilPasses(`no ${line}`, async () => assert.doesNotMatch((await lines()) + (await warnings()), line));
 const isServed = async (minionId: string, pillarenv = 'auto') =>
   (await bridge.ask({ minionId, pillarenv })).ok;
-const serve = (id: string) => waitFor(`a pillar for ${id}`, () => isServed(id), PATIENT);
+const waitUntilServed = (id: string) => waitFor(`a pillar for ${id}`, () => isServed(id), LONG_WAIT);
 const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
 const run = (line: string) => runAsOnTerminal(line.split(' '), { env, cwd: stack.dir });
 const readMinion = (id: string) => ok(admin, `GET /masters/lab/minions/${id}`);
 
 // These expire while the first tests run.
-const sender = await ok(admin, 'POST /tokens', { sub: 'sender', inventories_of: 'lab', ...SHORTEST });
-const idle = await ok(admin, 'POST /tokens', { sub: 'idle', roles: ['viewer'], ...SHORTEST });
-const enrolled = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST);
+const sender = await ok(admin, 'POST /tokens', { sub: 'sender', inventories_of: 'lab', ...SHORTEST_EXPIRY });
+const idle = await ok(admin, 'POST /tokens', { sub: 'idle', roles: ['viewer'], ...SHORTEST_EXPIRY });
+const enrolled = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
 const identity = await ok({ ...admin, token: String(enrolled.token) }, 'POST /identity/enrol');
-for (let count = 0; count < 12; count++) await ok(admin, 'POST /masters/lab/enrolments', SHORTEST);
+for (let count = 0; count < 12; count++) await ok(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
 await ok(admin, 'POST /masters/lab/tokens', { token_lifetime_s: 60 });
-const last = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST);
-const untilExpired = () =>
-  waitFor('the tokens to expire', async () => Date.now() > Date.parse(String(last.expires_at)), PATIENT);
+const last = await ok(admin, 'POST /masters/lab/enrolments', SHORTEST_EXPIRY);
+const waitUntilExpired = () =>
+  waitFor('the tokens to expire', async () => Date.now() > Date.parse(String(last.expires_at)), LONG_WAIT);
 
 test('minions that register together are current', async () => {
   // Without hook-runner, all of them end up in one generation.
   await stack.hooks.kill('SIGTERM');
-  for (let index = 1; index <= 7; index++) await serve(`web-${index}`);
+  for (let index = 1; index <= 7; index++) await waitUntilServed(`web-${index}`);
   await stack.hooks.restart();
-  await waitFor('a generation', async () => (await run('generation run --wait')).code === 0, PATIENT);
-  await until('their states', async () => {
+  await waitFor('a generation', async () => (await run('generation run --wait')).code === 0, LONG_WAIT);
+  await waitUntilPasses('their states', async () => {
     assert.ok(await areGenerationsIdle(world.api));
     const states = ((await ok(admin, 'GET /minions')).items as Row[]).map(({ state }) => state);
     assert.deepEqual(states, Array(7).fill('current'));
@@ -64,7 +65,7 @@ test('asking for a canceled task does not fail the minion', async () => {
   await ok(admin, `POST /tasks/${id}/state`, { state: 'cancelled' });
   assert.equal(await isServed('web-1', `auto,task:${id}`), false);
   assert.ok(await isServed('web-2', 'base'));
-  await until('a later request', async () =>
+  await waitUntilPasses('a later request', async () =>
     assert.equal((await readMinion('web-2')).last_pillarenv, 'base'),
   );
   assert.equal((await readMinion('web-1')).error, undefined);
@@ -73,8 +74,8 @@ test('asking for a canceled task does not fail the minion', async () => {
 test('a master that fills up is a warning, and a host that it refuses is a problem until it registers', async () => {
   assert.doesNotMatch(await warnings(), /MINIONS_PER_MASTER/u);
   for (const id of ['web-8', 'web-9', 'web-10']) {
-    await serve(id);
-    await untilWarned(/master lab has \d+ of its 10 minions.*minion delete/u);
+    await waitUntilServed(id);
+    await waitForWarning(/master lab has \d+ of its 10 minions.*minion delete/u);
   }
   assert.equal(await isServed('late'), false);
   await untilNamed(
@@ -82,20 +83,20 @@ test('a master that fills up is a warning, and a host that it refuses is a probl
     /lab get no pillar\. late: the master has 10 minions.*MINIONS_PER_MASTER/u,
   );
   await ok(admin, 'DELETE /masters/lab/minions/web-10', undefined, ANY);
-  await serve('late');
-  await untilCleared(/\blate\b/u);
+  await waitUntilServed('late');
+  await waitUntilCleared(/\blate\b/u);
 });
 
 test('a host that its master is set to refuse is a warning', async () => {
   const strict = world.bridge(await world.addMaster('strict'));
   await ok(admin, 'PUT /masters/strict', { envs: [], on_unknown_minion: 'refuse' }, ANY);
-  await until('the warning', async () => {
+  await waitUntilPasses('the warning', async () => {
     await strict.ask({ minionId: 'stranger', pillarenv: 'auto' });
     assert.match(await warnings(), /stranger: .*minion set strict/u);
   });
   assert.doesNotMatch(await lines(), /stranger/u);
   await writeEstate(world.api).minion('strict', 'stranger', []);
-  await untilCleared(/stranger/u);
+  await waitUntilCleared(/stranger/u);
 });
 
 test('a deletion hook whose command is missing is a problem, but a veto is not', async () => {
@@ -108,29 +109,29 @@ test('a deletion hook whose command is missing is a problem, but a veto is not',
   await refuseWith('#!/bin/sh\nno-such-command\n', 'web-3');
   await untilNamed('hook', /10-cmdb failed.*web-3 on lab: exit code 127/u);
   await refuseWith('#!/bin/sh\nexit 1\n', 'web-4');
-  await untilCleared(/10-cmdb/u);
+  await waitUntilCleared(/10-cmdb/u);
   await refuseWith('#!/no/such/shell\n', 'web-5');
   await untilNamed('hook', /10-cmdb failed.*web-5 on lab/u);
   await rm(hook);
-  await untilCleared(/10-cmdb/u);
+  await waitUntilCleared(/10-cmdb/u);
 });
 
 test('an expired token is a problem only if it is presented, and until it is deleted', async () => {
-  await untilExpired();
+  await waitUntilExpired();
   for (const token of [`col_${idle.id}_${'A'.repeat(43)}`, String(sender.token)])
     assert.equal((await ask({ ...admin, token }, 'GET /whoami')).status, 401);
   await untilNamed('expired_token', /of sender has expired.*master lab.*inventory_token_file/u);
   assert.doesNotMatch(await lines(), /of idle/u);
   await ok(admin, `DELETE /tokens/${sender.id}`);
-  await untilCleared(/of sender/u);
+  await waitUntilCleared(/of sender/u);
 });
 
 test('expired tokens and unused enrollments give up their places, and an enrolled host keeps its own', async () => {
-  await untilExpired();
+  await waitUntilExpired();
   assert.doesNotMatch(await warnings(), /16 tokens/u);
   await ok(admin, 'POST /masters/lab/enrolments');
   await ok({ ...admin, token: String(identity.token) }, 'POST /identity/renew');
-  await until('the last uses', async () => {
+  await waitUntilPasses('the last uses', async () => {
     const { output } = await run('master get lab');
     assert.match(
       output,
@@ -139,5 +140,5 @@ test('expired tokens and unused enrollments give up their places, and an enrolle
   });
   for (let count = 3; count < 16; count++) await ok(admin, 'POST /masters/lab/tokens');
   assert.equal((await ask(admin, 'POST /masters/lab/tokens')).status, 409);
-  await untilWarned(/master lab has 16 of its 16 tokens/u);
+  await waitForWarning(/master lab has 16 of its 16 tokens/u);
 });

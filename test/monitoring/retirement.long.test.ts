@@ -8,34 +8,34 @@ import { writePast } from '../support/fleet-past.ts';
 import { stackForTests, writeEstate } from '../support/stack.ts';
 import { waitFor } from '../support/wait-for.ts';
 
-const GONE = ['gone', 'owner', 'protected', 'vetoed', 'zombie'];
-const ALL = [...GONE, 'live', 'off', 'rebuilt', 'recent'].sort();
+const GONE_MINIONS = ['gone', 'owner', 'protected', 'vetoed', 'zombie'];
+const ALL_MINIONS = [...GONE_MINIONS, 'live', 'off', 'rebuilt', 'recent'].sort();
 
-const owned = new AsyncDisposableStack();
-after(() => owned.disposeAsync());
-const world = owned.use(await stackForTests());
+const resources = new AsyncDisposableStack();
+after(() => resources.disposeAsync());
+const world = resources.use(await stackForTests());
 const { stack } = world;
 const admin = { token: stack.secrets.adminToken, url: stack.api.url };
 const estate = writeEstate(world.api);
 const env = { HOME: stack.dir, COLONNADE_URL: admin.url, COLONNADE_TOKEN: admin.token };
-const pipe = (line: string) => runInProcess(line.split(' '), { env, cwd: stack.dir });
-const onTerminal = (line: string, typed?: string) =>
+const runPiped = (line: string) => runInProcess(line.split(' '), { env, cwd: stack.dir });
+const runInteractive = (line: string, typed?: string) =>
   runAsOnTerminal(line.split(' '), { env, cwd: stack.dir, typed });
 
 async function list(options = ''): Promise<unknown[]> {
-  const { code, stdout, stderr } = await pipe(`minion list lab --json ${options}`.trim());
+  const { code, stdout, stderr } = await runPiped(`minion list lab --json ${options}`.trim());
   assert.equal(code, 0, stderr);
   return JSON.parse(stdout).items.map(({ id }: Row) => id);
 }
 
 async function listDeleted(): Promise<string[]> {
-  const left = await list();
-  return ALL.filter((id) => !left.includes(id));
+  const remaining = await list();
+  return ALL_MINIONS.filter((id) => !remaining.includes(id));
 }
 
 await world.addMaster('lab');
 await estate.collection('prod');
-for (const id of ALL) await estate.minion('lab', id, id === 'protected' ? ['prod'] : []);
+for (const id of ALL_MINIONS) await estate.minion('lab', id, id === 'protected' ? ['prod'] : []);
 await estate.pillar({ tgt_type: 'minion', minion_id: 'owner', master: 'lab' }, 'own', 1n);
 await createToken(admin, 'lead', 'viewer');
 await ok(admin, 'PUT /review', { enabled: true }, ANY);
@@ -44,28 +44,31 @@ const hook = path.join(stack.hooksDir, 'node-pre-deletion', '10-veto');
 await mkdir(path.dirname(hook), { recursive: true });
 await writeFile(hook, '#!/bin/sh\n[ "$RUDDER_NODE_ID" != vetoed ]\n', { mode: 0o755 });
 await writePast(stack.storePath, 'lab', [
-  { daysAgo: 50, keys: ALL, served: ALL },
-  { daysAgo: 40, keys: ALL.filter((id) => !GONE.includes(id)) },
+  { daysAgo: 50, keys: ALL_MINIONS, served: ALL_MINIONS },
+  { daysAgo: 40, keys: ALL_MINIONS.filter((id) => !GONE_MINIONS.includes(id)) },
   { daysAgo: 0, keys: ['live', 'off'], newKeys: ['rebuilt'], served: ['live', 'rebuilt'] },
 ]);
 
 test('gone, re-keyed and unseen minions can be listed, and piped columns stay the same', async () => {
-  const gone = [...GONE, 'recent'].sort();
+  const gone = [...GONE_MINIONS, 'recent'].sort();
   const states = '--state current,behind,unknown';
   assert.deepEqual(await list('--gone'), gone);
   assert.deepEqual(await list('--rekeyed'), ['rebuilt']);
   assert.deepEqual(await list('--unseen 30d --not-gone'), ['off']);
   assert.deepEqual(await list('--unseen 8w'), []);
-  assert.deepEqual(await list(states), ALL);
+  assert.deepEqual(await list(states), ALL_MINIONS);
   assert.deepEqual(await list(`${states} --not-gone`), ['live', 'off', 'rebuilt']);
-  assert.match((await pipe('minion list')).stdout, /^MASTER +ID +COLLECTIONS +REGISTERED BY +BY RULE\n/u);
-  assert.doesNotMatch((await pipe(`minion list ${states}`)).stdout, /\(gone\)|KEY/u);
-  assert.match((await onTerminal('minion list')).output, /rebuilt .*\(re-keyed\).*\n.*recent .*\(gone\)/u);
-  assert.match((await pipe('minion get lab gone')).stdout, /\nkey_gone_since +20/u);
+  assert.match((await runPiped('minion list')).stdout, /^MASTER +ID +COLLECTIONS +REGISTERED BY +BY RULE\n/u);
+  assert.doesNotMatch((await runPiped(`minion list ${states}`)).stdout, /\(gone\)|KEY/u);
+  assert.match(
+    (await runInteractive('minion list')).output,
+    /rebuilt .*\(re-keyed\).*\n.*recent .*\(gone\)/u,
+  );
+  assert.match((await runPiped('minion get lab gone')).stdout, /\nkey_gone_since +20/u);
 });
 
 test('nothing is deleted by a preview, a mistake or a declined question', async () => {
-  for (const [options, wanted, said] of [
+  for (const [options, expectedCode, expectedOutput] of [
     ['--unseen 30d --dry-run --yes', 0, /5 of 7 minions would be deleted/u],
     ['--unseen 45d --yes', 0, /0 of 7 minions deleted/u],
     ['--unseen 30d', 2, /add --yes/u],
@@ -78,12 +81,12 @@ test('nothing is deleted by a preview, a mistake or a declined question', async 
     ['--unseen 30d --yes --emergency --reason now', 2, /takes one minion/u],
     ['lba --unseen 30d --yes', 3, /master/u],
   ] as const) {
-    const { code, stderr } = await pipe(`minion delete ${options}`);
-    assert.equal(code, wanted, `${options}: ${stderr}`);
-    assert.match(stderr, said, options);
+    const { code, stderr } = await runPiped(`minion delete ${options}`);
+    assert.equal(code, expectedCode, `${options}: ${stderr}`);
+    assert.match(stderr, expectedOutput, options);
   }
   assert.match(
-    (await onTerminal('minion delete --unseen 30d', 'no\n')).output,
+    (await runInteractive('minion delete --unseen 30d', 'no\n')).output,
     /including 2 .*not confirmed/su,
   );
   assert.deepEqual(await listDeleted(), []);
@@ -91,7 +94,7 @@ test('nothing is deleted by a preview, a mistake or a declined question', async 
 
 test('--yes takes only minions that were gone all along, and spares protected and vetoed ones', async () => {
   await waitFor('hook-runner', () => ok(admin, 'GET /hooks'), { limitMs: 120_000 });
-  const { code, stdout, stderr } = await pipe('minion delete --unseen 30d --yes');
+  const { code, stdout, stderr } = await runPiped('minion delete --unseen 30d --yes');
   assert.equal(code, 5, stderr);
   assert.match(stdout, /off .* keep +only unseen.*recent .* keep +key gone for less than 30d/su);
   assert.match(
@@ -99,13 +102,13 @@ test('--yes takes only minions that were gone all along, and spares protected an
     /kept lab\/owner: .*pillars.*\nkept lab\/protected: .*prod.*\nkept lab\/vetoed: .*10-veto/u,
   );
   assert.match(stderr, /2 of 7 minions deleted/u);
-  await onTerminal('minion delete --unseen 30d --yes');
-  await onTerminal('minion delete --unseen 30d --gone', 'yes\n');
+  await runInteractive('minion delete --unseen 30d --yes');
+  await runInteractive('minion delete --unseen 30d --gone', 'yes\n');
   assert.deepEqual(await listDeleted(), ['gone', 'zombie']);
 });
 
 test('minions that are merely unseen are deleted after confirmation on a terminal', async () => {
-  const { output } = await onTerminal('minion delete lab --unseen 30d', 'yes\n');
+  const { output } = await runInteractive('minion delete lab --unseen 30d', 'yes\n');
   assert.deepEqual(await listDeleted(), ['gone', 'off', 'recent', 'zombie'], output);
 });
 
@@ -113,6 +116,6 @@ test('the minions of a silent master are kept', async () => {
   await world.addMaster('quiet');
   await estate.minion('quiet', 'web', []);
   await writePast(stack.storePath, 'quiet', [{ daysAgo: 50, served: ['web'] }]);
-  const { output } = await onTerminal('minion delete quiet --unseen 30d', 'yes\n');
+  const { output } = await runInteractive('minion delete quiet --unseen 30d', 'yes\n');
   assert.match(output, /web .* keep +its master is silent\n0 of 1 minion deleted/u);
 });

@@ -12,7 +12,7 @@ import { tempDir } from '../support/temp.ts';
 
 const root = path.join(import.meta.dirname, '../..');
 const read = (file: string): string => readFileSync(path.join(root, file), 'utf8');
-const all = (text: string, pattern: RegExp): string[] =>
+const findCaptures = (text: string, pattern: RegExp): string[] =>
   [...text.matchAll(pattern)].map((match) => match[1] ?? '');
 const alerts = read('infra/monitoring/alerts.yaml').split('- alert: ').slice(1);
 const queries = Object.values(DASHBOARDS).flatMap((panels) => panels.map(({ expr }) => expr));
@@ -20,10 +20,10 @@ const queries = Object.values(DASHBOARDS).flatMap((panels) => panels.map(({ expr
 test('every metric and label that an alert or a dashboard names exists', () => {
   const reference = read('docs/reference/metrics.md').split('\n');
   for (const text of [...alerts, ...queries]) {
-    const labels = all(text, /(?:\{|\$labels\.|by \((?:le, )?)(\w+)/gu).filter(
+    const labels = findCaptures(text, /(?:\{|\$labels\.|by \((?:le, )?)(\w+)/gu).filter(
       (label) => !['instance', 'service', 'job'].includes(label),
     );
-    for (const metric of all(text, /(colonnade_\w+?)(?:_bucket)?\b/gu)) {
+    for (const metric of findCaptures(text, /(colonnade_\w+?)(?:_bucket)?\b/gu)) {
       const row = reference.find((line) => line.startsWith(`| \`${metric}\``));
       assert.ok(row, `there is no ${metric}`);
       // A metric that only suppresses an alert contributes none of its labels.
@@ -40,7 +40,7 @@ test('each alert names a section of the manual', () => {
   for (const alert of alerts) {
     const [, page, anchor] = /runbook: ([^#\s]+)(?:#(\S+))?/u.exec(alert) ?? [];
     assert.ok(page, alert);
-    const anchors = all(read(page), /^#+ (.+)$/gmu).map((title) =>
+    const anchors = findCaptures(read(page), /^#+ (.+)$/gmu).map((title) =>
       title
         .toLowerCase()
         .replace(/[^\w -]/gu, '')

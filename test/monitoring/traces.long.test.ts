@@ -16,10 +16,12 @@ after(async () => {
 });
 const credentials = await world.addMaster('m1');
 const bridge = world.bridge(credentials);
-const parentOf = (traceId: string) => `00-${traceId}-${'b'.repeat(16)}-01`;
-const lineOf = (file: string, ...parts: string[]) =>
-  waitFor(`${parts} in ${file}`, async () =>
-    (await readFile(file, 'utf8')).split('\n').find((line) => parts.every((part) => line.includes(part))),
+const toTraceparent = (traceId: string) => `00-${traceId}-${'b'.repeat(16)}-01`;
+const waitForLine = (file: string, ...fragments: string[]) =>
+  waitFor(`${fragments} in ${file}`, async () =>
+    (await readFile(file, 'utf8'))
+      .split('\n')
+      .find((line) => fragments.every((fragment) => line.includes(fragment))),
   );
 
 async function merge(traceId: string, token = credentials.token) {
@@ -31,7 +33,9 @@ async function merge(traceId: string, token = credentials.token) {
     pillarenv: 'auto',
     ttl_ms: 20_000,
   } as const;
-  const id = await bridge.sendRaw(writeBridgeRequest({ ...request, token, traceparent: parentOf(traceId) }));
+  const id = await bridge.sendRaw(
+    writeBridgeRequest({ ...request, token, traceparent: toTraceparent(traceId) }),
+  );
   return await bridge.receive(id, 20_000);
 }
 
@@ -41,7 +45,7 @@ test('a write is one trace through store, event, generation and hook', async () 
   await mkdir(folder, { recursive: true });
   await writeFile(path.join(folder, '10-tell'), '#!/bin/sh\nenv > ../seen\nexit 32\n', { mode: 0o755 });
   const body = { tgt_type: 'root', name: 'password', value: SECRET, is_secret: true };
-  await world.api.call('POST', '/pillars', body, { traceparent: parentOf(traceId) });
+  await world.api.call('POST', '/pillars', body, { traceparent: toTraceparent(traceId) });
   await collector.untilPath(traceId, /^pillar-api: POST \/pillars > .* > crypto-kms: \S+seal.api$/u);
   await collector.untilPath(
     traceId,
@@ -51,10 +55,10 @@ test('a write is one trace through store, event, generation and hook', async () 
     traceId,
     /^pillar-api: POST \/pillars > .* > hook-runner: hook 10-tell$/u,
   );
-  const seen = await readFile(path.join(world.stack.hooksDir, 'seen'), 'utf8');
-  assert.deepEqual(seen.match(/.*traceparent.*/giu), [`TRACEPARENT=00-${traceId}-${hook.spanId}-01`]);
-  await lineOf(world.stack.hooks.logFile, '10-tell', `"trace_id":"${traceId}"`);
-  await lineOf(world.stack.auditLog, '"requestURI":"/pillars"', `"colonnade/trace-id":"${traceId}"`);
+  const hookOutput = await readFile(path.join(world.stack.hooksDir, 'seen'), 'utf8');
+  assert.deepEqual(hookOutput.match(/.*traceparent.*/giu), [`TRACEPARENT=00-${traceId}-${hook.spanId}-01`]);
+  await waitForLine(world.stack.hooks.logFile, '10-tell', `"trace_id":"${traceId}"`);
+  await waitForLine(world.stack.auditLog, '"requestURI":"/pillars"', `"colonnade/trace-id":"${traceId}"`);
 });
 
 test('a merge is one trace through store and crypto-kms to its audit record', async () => {
@@ -64,7 +68,7 @@ test('a merge is one trace through store and crypto-kms to its audit record', as
   for (const step of ['store read', 'crypto-kms: ', 'audit record', 'redis reply']) {
     await collector.untilPath(traceId, new RegExp(`^pillar-merger: merge > .*${step}`, 'u'));
   }
-  await lineOf(world.stack.auditLog, '"subresource":"pillar"', traceId);
+  await waitForLine(world.stack.auditLog, '"subresource":"pillar"', traceId);
 });
 
 test('errors include their trace ID', async () => {
@@ -72,10 +76,10 @@ test('errors include their trace ID', async () => {
   const reply = await merge(traceId, 'no token');
   assert.ok(reply?.ok === false && reply.error.message.endsWith(`(trace ${traceId})`));
   assert.equal((await collector.untilPath(traceId, /merge$/u)).status.code, 2);
-  const answer = await fetch(new URL('/masters', world.stack.api.url), {
+  const response = await fetch(new URL('/masters', world.stack.api.url), {
     headers: { traceparent: 'garbage' },
   });
-  const problem = (await answer.json()) as { trace_id: string };
+  const problem = (await response.json()) as { trace_id: string };
   await collector.untilPath(problem.trace_id, /^pillar-api: GET \/masters$/u);
 });
 

@@ -8,20 +8,20 @@ import { trackedFiles } from '../../scripts/checks/tracked-files.ts';
 const checkout: string = path.join(import.meta.dirname, '..', '..');
 
 /** Copies the tracked files of this checkout in their current state, without any installed packages. */
-export async function copyCheckout(to: string): Promise<void> {
+export async function copyCheckout(targetDir: string): Promise<void> {
   for (const file of await trackedFiles(checkout)) {
-    await mkdir(path.dirname(path.join(to, file)), { recursive: true });
-    await copyFile(path.join(checkout, file), path.join(to, file));
+    await mkdir(path.dirname(path.join(targetDir, file)), { recursive: true });
+    await copyFile(path.join(checkout, file), path.join(targetDir, file));
   }
 }
 
 /** Copies only the package's files, so that `npm start` and `npx .` have nothing to install or build there. */
-export async function copyBuilt(to: string): Promise<void> {
+export async function copyBuilt(targetDir: string): Promise<void> {
   await ensureBundle();
   const shipped = manifest.files.filter((pattern) => !pattern.startsWith('!'));
   const patterns = ['package.json', '.npmrc', 'scripts/{colonnade,prepare}.mjs', ...shipped];
   // Other tests write compile caches into lib/ meanwhile.
   const filter = (file: string) => !/node_modules$|__pycache__$|\.compiled/u.test(file);
   for (const file of globSync(patterns, { cwd: checkout }))
-    await cp(path.join(checkout, file), path.join(to, file), { recursive: true, filter });
+    await cp(path.join(checkout, file), path.join(targetDir, file), { recursive: true, filter });
 }

@@ -9,24 +9,24 @@ import { tempDir } from '../support/temp.ts';
 import { copyCheckout } from './copy-checkout.ts';
 
 /** Returns PATH without this test run's Node.js, which has no npm. */
-function newcomersPath(): string {
-  const ours = path.dirname(process.execPath);
+function buildNewcomerPath(): string {
+  const testNodeDir = path.dirname(process.execPath);
   const dirs = (process.env.PATH ?? '').split(path.delimiter);
-  return dirs.filter((dir) => dir !== ours || existsSync(path.join(dir, 'npm'))).join(path.delimiter);
+  return dirs.filter((dir) => dir !== testNodeDir || existsSync(path.join(dir, 'npm'))).join(path.delimiter);
 }
 
 /**
  * Returns Go's cache locations, if Go is installed. Without them, both first starts would spend minutes compiling
  * nats-server.
  */
-async function goCaches(): Promise<NodeJS.ProcessEnv> {
-  const asked = promisify(execFile)('go', ['env', '-json', 'GOCACHE', 'GOMODCACHE']);
-  return await asked.then(({ stdout }) => JSON.parse(stdout)).catch(() => ({}));
+async function readGoCacheEnv(): Promise<NodeJS.ProcessEnv> {
+  const goEnv = promisify(execFile)('go', ['env', '-json', 'GOCACHE', 'GOMODCACHE']);
+  return await goEnv.then(({ stdout }) => JSON.parse(stdout)).catch(() => ({}));
 }
 
-type Ended = { code: number | null; stdout: string; stderr: string };
+type ProcessResult = { code: number | null; stdout: string; stderr: string };
 
-async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
+async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<ProcessResult> {
   const child = spawn('npm', ['start', '--', '--once'], { cwd, env, stdio: ['ignore', 'pipe', 'pipe'] });
   // The runner kills a test file that stays silent for minutes.
   using _progress = setInterval(() => console.error('npm start is still running'), 60_000);
@@ -41,21 +41,24 @@ async function npmStart(cwd: string, env: NodeJS.ProcessEnv): Promise<Ended> {
 describe("the newcomer's path", { timeout: 1_200_000 }, () => {
   it('leads from nothing to a merged pillar, including twice at once and again offline', async () => {
     await using dir = await tempDir('newcomer');
-    const at = (name: string) => path.join(dir.path, name);
-    await copyCheckout(at('checkout'));
-    await mkdir(at('home'));
+    const resolvePath = (name: string) => path.join(dir.path, name);
+    await copyCheckout(resolvePath('checkout'));
+    await mkdir(resolvePath('home'));
     // Drop the variables set by this run, by the user and by a parent npm.
-    const kept = Object.entries(process.env).filter(([name]) =>
+    const inheritedEnv = Object.entries(process.env).filter(([name]) =>
       /^(LANG|LC_|TZ|TMPDIR|.*PROXY|.*proxy|PIP_|SSL_|NODE_EXTRA_CA)/.test(name),
     );
     const env = {
-      ...Object.fromEntries(kept),
-      ...(await goCaches()),
-      PATH: newcomersPath(),
-      HOME: at('home'),
+      ...Object.fromEntries(inheritedEnv),
+      ...(await readGoCacheEnv()),
+      PATH: buildNewcomerPath(),
+      HOME: resolvePath('home'),
     };
 
-    const first = await Promise.all([npmStart(at('checkout'), env), npmStart(at('checkout'), env)]);
+    const first = await Promise.all([
+      npmStart(resolvePath('checkout'), env),
+      npmStart(resolvePath('checkout'), env),
+    ]);
     for (const { code, stdout, stderr } of first) {
       assert.equal(code, 0, stderr);
       assert.match(stdout, /overrode/);
@@ -63,20 +66,25 @@ describe("the newcomer's path", { timeout: 1_200_000 }, () => {
     }
     assert.match(first.map(({ stderr }) => stderr).join(''), /installing the workspace packages: done in/);
 
-    const nowhere = 'http://127.0.0.1:9';
+    const unreachableUrl = 'http://127.0.0.1:9';
     const offline = {
       ...env,
-      npm_config_registry: nowhere,
-      PIP_INDEX_URL: nowhere,
-      HTTPS_PROXY: nowhere,
-      HTTP_PROXY: nowhere,
+      npm_config_registry: unreachableUrl,
+      PIP_INDEX_URL: unreachableUrl,
+      HTTPS_PROXY: unreachableUrl,
+      HTTP_PROXY: unreachableUrl,
     };
-    const second = await npmStart(at('checkout'), offline);
+    const second = await npmStart(resolvePath('checkout'), offline);
     assert.equal(second.code, 0, second.stderr);
     assert.doesNotMatch(second.stderr, /installing the workspace packages/);
 
-    const { stdout } = await promisify(execFile)('find', [at('home'), at('checkout'), '-name', '*.partial']);
+    const { stdout } = await promisify(execFile)('find', [
+      resolvePath('home'),
+      resolvePath('checkout'),
+      '-name',
+      '*.partial',
+    ]);
     assert.equal(stdout, '', 'half an install was left');
-    assert.ok(existsSync(path.join(at('home'), '.cache', 'colonnade')));
+    assert.ok(existsSync(path.join(resolvePath('home'), '.cache', 'colonnade')));
   });
 });

@@ -21,16 +21,16 @@ import { followTutorial } from './tutorial.ts';
 
 const checkout = path.join(import.meta.dirname, '..', '..');
 /** A bundle contains the paths of its sources, so its hash can differ between checkouts. */
-const withoutHash = (file: string) => file.replace(/\.[0-9a-f]{12}\.js$/u, '.js');
+const stripHash = (file: string) => file.replace(/\.[0-9a-f]{12}\.js$/u, '.js');
 const VERSION = /^\d+\.\d+\.\d+\n$/u;
 
 describe('the npm package', { timeout: 900_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let dir: string;
   let repository: string;
   let tarball: string;
 
-  const environment = () => {
+  const buildEnv = () => {
     // Drop the variables that the parent npm sets for its own project.
     const inherited = Object.entries(process.env).filter(
       ([name]) => !/^npm_(?!config_(?:registry|userconfig)$)/u.test(name),
@@ -44,21 +44,23 @@ describe('the npm package', { timeout: 900_000 }, () => {
       COLONNADE_CACHE: toolsCache(process.env),
     };
   };
-  const run = async (cwd: string, [command = '', ...args]: readonly string[], more = {}) =>
-    (await promisify(execFile)(command, args, { cwd, env: { ...environment(), ...more } })).stdout;
-  const emptyFolder = (name: string) => mkdirSync(path.join(dir, name), { recursive: true }) ?? '';
+  const run = async (cwd: string, [command = '', ...args]: readonly string[], extraEnv = {}) =>
+    (await promisify(execFile)(command, args, { cwd, env: { ...buildEnv(), ...extraEnv } })).stdout;
+  const createFolder = (name: string) => mkdirSync(path.join(dir, name), { recursive: true }) ?? '';
   const install = async (name: string, source: string, env = {}) => {
-    const folder = emptyFolder(name);
+    const folder = createFolder(name);
     // Without a package.json, npm looks for a project in the parent folders.
     writeFileSync(path.join(folder, 'package.json'), '{}');
     await run(folder, ['npm', 'install', source], env);
     const installed = path.join(folder, 'node_modules', 'colonnade');
-    const files = readdirSync(installed, { recursive: true, withFileTypes: true }).filter((one) =>
-      one.isFile(),
+    const files = readdirSync(installed, { recursive: true, withFileTypes: true }).filter((entry) =>
+      entry.isFile(),
     );
     assert.deepEqual(
-      files.map((one) => withoutHash(path.relative(installed, path.join(one.parentPath, one.name)))).sort(),
-      [...new Set([...packageFiles(), ...forwardingPages().keys()])].map(withoutHash).sort(),
+      files
+        .map((entry) => stripHash(path.relative(installed, path.join(entry.parentPath, entry.name))))
+        .sort(),
+      [...new Set([...packageFiles(), ...forwardingPages().keys()])].map(stripHash).sort(),
     );
     const command = path.join(folder, 'node_modules', '.bin', 'colonnade');
     assert.match(await run(folder, [command, 'pillar', 'list', '--help']), /Examples:/u);
@@ -70,21 +72,21 @@ describe('the npm package', { timeout: 900_000 }, () => {
   };
 
   before(async () => {
-    dir = owned.use(await tempDir('package')).path;
-    repository = emptyFolder('colonnade');
+    dir = resources.use(await tempDir('package')).path;
+    repository = createFolder('colonnade');
     for (const file of await trackedFiles(checkout))
       cpSync(path.join(checkout, file), path.join(repository, file));
     const commit = '-c user.name=test -c user.email=test@example.com commit -qm test';
     for (const line of ['init -q', 'add -A', commit, 'repack -adq'])
       await run(repository, ['git', ...line.split(' ')]);
     // `npm start` keeps its secrets next to the bundle.
-    emptyFolder('colonnade/.colonnade/data');
+    createFolder('colonnade/.colonnade/data');
     writeFileSync(path.join(repository, '.colonnade', 'data', 'admin-token'), 'secret');
     // Packing builds the bundles with the same script as an installation from git.
     await run(repository, ['npm', 'pack']);
     tarball = path.join(repository, readdirSync(repository).find((name) => name.endsWith('.tgz')) ?? '');
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('packing leaves no forwarding pages in the checkout', async () => {
     assert.equal(await run(repository, ['git', 'clean', '-ndx', 'docs']), '');
@@ -92,26 +94,26 @@ describe('the npm package', { timeout: 900_000 }, () => {
 
   test('installs from the tarball, with the console and the API documentation', async () => {
     const command = await install('tarball', tarball);
-    await using started = await startAsUser(command, path.join(dir, 'tarball'), ['--empty']);
-    assert.match(await (await fetch(`${started.url}/console/main.js`)).text(), /colonnade/iu);
-    assert.equal((await fetch(`${started.url}/docs`)).status, 200);
+    await using installation = await startAsUser(command, path.join(dir, 'tarball'), ['--empty']);
+    assert.match(await (await fetch(`${installation.url}/console/main.js`)).text(), /colonnade/iu);
+    assert.equal((await fetch(`${installation.url}/docs`)).status, 200);
   });
 
   test('the tutorial leads from an empty folder to a file on a real minion', async () => {
     cpSync(tarball, path.join(dir, path.basename(tarball)));
-    await followTutorial(emptyFolder('try'), { ...environment(), LANG: 'C.UTF-8' });
+    await followTutorial(createFolder('try'), { ...buildEnv(), LANG: 'C.UTF-8' });
   });
 
   test('finds Node.js 24 on the PATH when it appears to be running on an older version', async () => {
     const command = path.join(dir, 'tarball', 'node_modules', '.bin', 'colonnade');
     // An older Node.js also has another path. Otherwise the CLI would run in this process, and refuse its version.
-    const old = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});Object.defineProperty(process,'version',{value:'v20.0.0'});process.execPath='/old/node'`;
-    assert.match(await run(dir, [process.execPath, old, command, '--version']), VERSION);
+    const fakeOldNode = `--import=data:text/javascript,Object.defineProperty(process.versions,'node',{value:'20.0.0'});Object.defineProperty(process,'version',{value:'v20.0.0'});process.execPath='/old/node'`;
+    assert.match(await run(dir, [process.execPath, fakeOldNode, command, '--version']), VERSION);
   });
 
   test('every service loads without the checkout, and lacks only its settings', async () => {
-    for (const name of Object.keys(PROGRAMS).filter((one) =>
-      PROGRAMS[one as ProgramName].startsWith('services/'),
+    for (const name of Object.keys(PROGRAMS).filter((candidate) =>
+      PROGRAMS[candidate as ProgramName].startsWith('services/'),
     )) {
       const program = path.join(dir, 'tarball', 'node_modules', 'colonnade', bundleOf(name as ProgramName));
       const tracing = { OTEL_TRACES_EXPORTER: 'console' };
@@ -120,7 +122,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
   });
 
   test('runs with npx, from the tarball and in the checkout', async () => {
-    assert.match(await run(emptyFolder('npx'), ['npx', '--yes', `file:${tarball}`, '--version']), VERSION);
+    assert.match(await run(createFolder('npx'), ['npx', '--yes', `file:${tarball}`, '--version']), VERSION);
     assert.match(await run(repository, ['npx', '.', '--version']), VERSION);
     assert.equal(await run(repository, ['git', 'clean', '-ndx', 'docs']), '');
   });

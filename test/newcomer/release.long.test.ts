@@ -14,8 +14,8 @@ import { tempDir } from '../support/temp.ts';
 const checkout = path.join(import.meta.dirname, '..', '..');
 const dir = await tempDir('release');
 after(() => dir[Symbol.asyncDispose]());
-const at = (name: string) => path.join(dir.path, name);
-const read = (name: string) => readFileSync(at(name), 'utf8');
+const resolvePath = (name: string) => path.join(dir.path, name);
+const read = (name: string) => readFileSync(resolvePath(name), 'utf8');
 /** The bundler wraps long lines, even inside a string. */
 const readUnwrapped = (name: string) => read(name).replaceAll('\\\n', '');
 const run = (command: string, ...args: string[]) => String(execFileSync(command, args, { cwd: dir.path }));
@@ -39,16 +39,16 @@ test("the SBOM lists every bundled package, including the console's, and no buil
   const { components } = JSON.parse(read('r.cdx.json')) as {
     components: { name: string; version: string }[];
   };
-  const listed = new Set(components.map(({ name, version }) => `${name}@${version}`));
+  const listedPackages = new Set(components.map(({ name, version }) => `${name}@${version}`));
   // A bundle keeps the path of each module that it wraps, and pnpm's folder names include the version.
-  const named = globSync('colonnade/lib/*.js', { cwd: dir.path }).flatMap((file) =>
+  const bundledPackages = globSync('colonnade/lib/*.js', { cwd: dir.path }).flatMap((file) =>
     Array.from(
       readUnwrapped(file).matchAll(/node_modules\/\.pnpm\/(@?[^@/]+@[^_/]+)[^/]*\/node_modules/gu),
-      ([, one]) => String(one).replace('+', '/'),
+      ([, packageId]) => String(packageId).replace('+', '/'),
     ),
   );
-  assert.ok(new Set(named).size > 50);
-  assert.deepEqual([...new Set(named).difference(listed)], []);
+  assert.ok(new Set(bundledPackages).size > 50);
+  assert.deepEqual([...new Set(bundledPackages).difference(listedPackages)], []);
   const names = new Set(components.map(({ name }) => name));
   for (const name of ['@hpke/core', 'mongodb', 'preact', '@fontsource/atkinson-hyperlegible-mono'])
     assert.ok(names.has(name), name);
@@ -56,19 +56,19 @@ test("the SBOM lists every bundled package, including the console's, and no buil
 });
 
 test('deploy refuses an archive that differs from its checksum, and warns of one that is not listed', async (t) => {
-  const said: string[] = [];
+  const messages: string[] = [];
   const open = (release: string) => {
-    writeFileSync(at('colonnade.yaml'), `hosts: [a.example]\nrelease: ${release}`);
-    const say = (text: string) => void said.push(text);
+    writeFileSync(resolvePath('colonnade.yaml'), `hosts: [a.example]\nrelease: ${release}`);
+    const say = (text: string) => void messages.push(text);
     const caller = { version: manifest.version, signal: t.signal, say, createSecrets: false };
-    return readRelease(openInstallation(at('colonnade.yaml'), caller));
+    return readRelease(openInstallation(resolvePath('colonnade.yaml'), caller));
   };
   await open('r.tar.gz');
-  assert.deepEqual(said, []);
-  copyFileSync(at('r.tar.gz'), at('other.tar.gz'));
+  assert.deepEqual(messages, []);
+  copyFileSync(resolvePath('r.tar.gz'), resolvePath('other.tar.gz'));
   await open('other.tar.gz');
-  assert.match(said.join(), /does not list other\.tar\.gz/u);
-  appendFileSync(at('SHA256SUMS'), `${'0'.repeat(64)} *other.tar.gz\n`);
+  assert.match(messages.join(), /does not list other\.tar\.gz/u);
+  appendFileSync(resolvePath('SHA256SUMS'), `${'0'.repeat(64)} *other.tar.gz\n`);
   await assert.rejects(open('other.tar.gz'), {
     code: 'misconfigured',
     message: /does not match its checksum/u,
@@ -87,16 +87,16 @@ test('only the CLI and pillar-api include the schemas of all HTTP operations', (
 soakTest('--runtimes adds Node.js and nats-server for both architectures', async () => {
   const script = path.join(checkout, 'scripts', 'release.ts');
   run(process.execPath, script, '--archive', 'all/r.tar.gz', '--runtimes');
-  const checked = run('sh', '-ec', 'cd all; sha256sum -c SHA256SUMS');
-  const bill = read('all/r.cdx.json');
-  assert.equal(await new Validation.JsonStrictValidator(Spec.Version.v1dot6).validate(bill), null);
+  const checksumOutput = run('sh', '-ec', 'cd all; sha256sum -c SHA256SUMS');
+  const sbom = read('all/r.cdx.json');
+  assert.equal(await new Validation.JsonStrictValidator(Spec.Version.v1dot6).validate(sbom), null);
   for (const [arch, elfMachine] of Object.entries({ x64: 62, arm64: 183 })) {
     const archive = `colonnade-runtime-${manifest.version}-linux-${arch}.tar.gz`;
-    assert.ok(checked.includes(archive) && bill.includes(archive), archive);
+    assert.ok(checksumOutput.includes(archive) && sbom.includes(archive), archive);
     run('sh', '-ec', `mkdir ${arch}; tar -xzf all/${archive} -C ${arch}`);
     for (const name of ['node', 'nats-server']) {
       const [folder] = globSync(`${arch}/${name}-*`, { cwd: dir.path });
-      const program = readFileSync(at(`${folder}/bin/${name}`));
+      const program = readFileSync(resolvePath(`${folder}/bin/${name}`));
       assert.deepEqual([program.toString('latin1', 1, 4), program.readUInt16LE(18)], ['ELF', elfMachine]);
       assert.match(read(`${folder}/LICENSE`), /license/iu);
     }

@@ -19,31 +19,31 @@ export async function startAsUser(
     env: { ...process.env, ...settings },
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const ended = once(child, 'close');
-  let told = '';
+  const closed = once(child, 'close');
+  let output = '';
   for (const stream of [child.stdout, child.stderr])
     stream.setEncoding('utf8').on('data', (text) => {
-      told += text;
+      output += text;
     });
   const stop = async () => {
     child.kill('SIGINT');
-    return (await ended)[0];
+    return (await closed)[0];
   };
-  const isReady = () => told.includes('Ctrl-C stops everything');
+  const isReady = () => output.includes('Ctrl-C stops everything');
   await waitFor('the start', () => isReady() || child.exitCode !== null, { limitMs: 180_000 }).catch(stop);
-  assert.ok(isReady(), told);
+  assert.ok(isReady(), output);
   const prelude = `colonnade() { '${process.execPath}' '${program}' "$@"; }; . .colonnade/data/cli.env`;
   return {
-    told,
+    told: output,
     pid: Number(child.pid),
-    url: String(/^ {2}pillar-api +(\S+)/mu.exec(told)?.[1]),
-    redisPort: Number(/^ {2}Redis .*:(\d+)/mu.exec(told)?.[1]),
+    url: String(/^ {2}pillar-api +(\S+)/mu.exec(output)?.[1]),
+    redisPort: Number(/^ {2}Redis .*:(\d+)/mu.exec(output)?.[1]),
     /**
      * Runs shell lines that must succeed, with `cli.env`.
      * @returns their output
      */
     shell: async (lines: string) =>
       (await promisify(execFile)('sh', ['-ec', `${prelude}\n${lines}`], { cwd })).stdout,
-    [Symbol.asyncDispose]: async () => assert.equal(await stop(), 0, told),
+    [Symbol.asyncDispose]: async () => assert.equal(await stop(), 0, output),
   };
 }

@@ -13,14 +13,14 @@ test('an exchange that cannot start fails only a start that asked for it', async
   await mkdir(data, { recursive: true });
   await writeFile(path.join(data, 'exchange'), 'not a folder');
 
-  const asked = spawnSync(process.execPath, [cliProgram(), 'start', '--empty', '--exchange', '0'], {
+  const result = spawnSync(process.execPath, [cliProgram(), 'start', '--empty', '--exchange', '0'], {
     cwd: dir.path,
     encoding: 'utf8',
     timeout: 120_000,
   });
-  assert.ok(asked.status !== 0 && asked.error === undefined, asked.stderr);
+  assert.ok(result.status !== 0 && result.error === undefined, result.stderr);
 
-  await using started = await startAsUser(cliProgram(), dir.path, ['--empty']);
-  assert.match(started.told, /^Warning: the exchange did not start.*exchange/mu);
-  await started.shell('colonnade master list');
+  await using installation = await startAsUser(cliProgram(), dir.path, ['--empty']);
+  assert.match(installation.told, /^Warning: the exchange did not start.*exchange/mu);
+  await installation.shell('colonnade master list');
 });

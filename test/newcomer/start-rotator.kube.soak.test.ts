@@ -15,10 +15,18 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   await using dir = await tempDir('start-rotator');
   await using kube = await startKube();
   const kubeconfig = await writeKubeconfig(dir.path, { ...kube, token: 'admin-token' });
-  await using started = await startAsUser(cliProgram(), dir.path, ['--empty', '--kubeconfig', kubeconfig], {
-    ALLOWED_SOURCE_NAMESPACES: 'ingress',
-  });
-  assert.match(started.told, /^Running: .*, tls-rotator\.\nWarning: tls-rotator is not ready: .*crd\.yaml/mu);
+  await using installation = await startAsUser(
+    cliProgram(),
+    dir.path,
+    ['--empty', '--kubeconfig', kubeconfig],
+    {
+      ALLOWED_SOURCE_NAMESPACES: 'ingress',
+    },
+  );
+  assert.match(
+    installation.told,
+    /^Running: .*, tls-rotator\.\nWarning: tls-rotator is not ready: .*crd\.yaml/mu,
+  );
 
   await applyManifests(kube.call);
   const cluster = createCluster(kube.call);
@@ -28,7 +36,7 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   await cluster.secret('ingress', { 'tls.crt': cert, 'tls.key': key });
   const sourceSecretRef = { namespace: 'ingress', name: 'ingress-tls' };
   await cluster.apply('common', { sourceSecretRef, namespaces: ['shop'], createIfMissing: true });
-  await waitFor('the rotation', () => started.shell('colonnade tls status common'), {
+  await waitFor('the rotation', () => installation.shell('colonnade tls status common'), {
     limitMs: 120_000,
     everyMs: 2000,
   });
@@ -40,7 +48,7 @@ test('start --kubeconfig warns of a cluster without the manifests, and rotates o
   await cluster.setSecret('ingress', { 'tls.crt': next.cert, 'tls.key': next.key, 'ca.crt': nextCa.cert });
   await waitFor(
     'the warning',
-    async () => /TargetCAOutdated: shop: /u.test(await started.shell('colonnade tls status common')),
+    async () => /TargetCAOutdated: shop: /u.test(await installation.shell('colonnade tls status common')),
     { limitMs: 60_000, everyMs: 2000 },
   );
 });

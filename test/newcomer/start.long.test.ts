@@ -16,25 +16,25 @@ import { startAsUser } from './start-as-user.ts';
 
 const dir = await tempDir('start');
 after(() => dir[Symbol.asyncDispose]());
-const at = (name: string) => path.join(dir.path, name);
-const read = async (name: string) => (await readFile(at(name), 'utf8')).trim();
+const resolvePath = (name: string) => path.join(dir.path, name);
+const read = async (name: string) => (await readFile(resolvePath(name), 'utf8')).trim();
 const start = (args: string[] = [], env = {}) => startAsUser(cliProgram(), dir.path, args, env);
 const ADMIN_TOKEN = '.colonnade/data/secrets/admin-token';
-const PATIENTLY = { limitMs: 60_000, everyMs: 1000 };
+const LONG_WAIT = { limitMs: 60_000, everyMs: 1000 };
 let redisPort: number;
 let addresses: string;
 
-async function untilMasterIsAnswered(): Promise<void> {
+async function waitUntilMasterIsServed(): Promise<void> {
   const login = {
     username: 'master-mine',
     password: await read('mine/redis-password'),
     token: await read('mine/token'),
   };
-  const ask = async () => {
+  const requestPillar = async () => {
     await using bridge = connectBridge({ host: '127.0.0.1', port: redisPort, master: 'mine', ...login });
     return (await bridge.ask({ minionId: 'web-1', pillarenv: 'auto' })).ok;
   };
-  await waitFor('an answer to the master', ask, PATIENTLY);
+  await waitFor('an answer to the master', requestPillar, LONG_WAIT);
 }
 
 test('an invalid option is named in the error', () => {
@@ -60,36 +60,39 @@ test('settings reach the services, ignored ones are named, and a new master can 
     EVENTS_MAX_MIB: '512',
     LOG_LEVEL: 'warn',
     REDIS_URL: 'redis://127.0.0.1:9',
-    STORE_PATH: at('other'),
+    STORE_PATH: resolvePath('other'),
   };
   // This process reserves the ports between the starts, so that no other test takes them.
   redisPort = await freePort();
-  await mkdir(at('.colonnade/data'), { recursive: true });
-  await writeFile(at('.colonnade/data/redis-port'), String(redisPort));
+  await mkdir(resolvePath('.colonnade/data'), { recursive: true });
+  await writeFile(resolvePath('.colonnade/data/redis-port'), String(redisPort));
   for (const part of ['api', 'nats', 'exchange'])
-    await writeFile(at(`.colonnade/data/${part}-port`), String(await freePort()));
-  await using started = await start(['--empty'], settings);
-  assert.match(started.told, /ignoring settings .*: REDIS_URL, STORE_PATH$/mu);
-  assert.equal((await fetch(`${started.url}/metrics`)).status, 200);
-  const refusal = await fetch(`${started.url}/whoami`, { headers: { authorization: 'Bearer a.b.c' } });
+    await writeFile(resolvePath(`.colonnade/data/${part}-port`), String(await freePort()));
+  await using installation = await start(['--empty'], settings);
+  assert.match(installation.told, /ignoring settings .*: REDIS_URL, STORE_PATH$/mu);
+  assert.equal((await fetch(`${installation.url}/metrics`)).status, 200);
+  const refusal = await fetch(`${installation.url}/whoami`, { headers: { authorization: 'Bearer a.b.c' } });
   assert.match(await refusal.text(), /no OpenID Connect issuer/u);
-  await started.shell('colonnade master create mine --save mine');
-  await started.shell('printf kept | colonnade pillar create pin --base --secret');
-  await untilMasterIsAnswered();
+  await installation.shell('colonnade master create mine --save mine');
+  await installation.shell('printf kept | colonnade pillar create pin --base --secret');
+  await waitUntilMasterIsServed();
   addresses = await read('.colonnade/data/cli.env');
-  await started.shell(`colonnade service create shop --type order.placed --save shop
+  await installation.shell(`colonnade service create shop --type order.placed --save shop
     colonnade subscription set shop 'shop:order.*'
     colonnade events publish order.placed '{"total": 42}' --key-file shop/key`);
-  assert.match(await started.shell('colonnade events receive --key-file shop/key'), /"total":42/u);
-  assert.match(started.told, /^Running: pillar-api, pillar-merger, crypto-kms, audit-sink, hook-runner\.$/mu);
-  assert.match(started.told, /^Not running: tls-rotator.*--kubeconfig FILE/mu);
-  await assert.rejects(started.shell('colonnade tls status'), { code: 6, stderr: /--kubeconfig FILE/u });
+  assert.match(await installation.shell('colonnade events receive --key-file shop/key'), /"total":42/u);
+  assert.match(
+    installation.told,
+    /^Running: pillar-api, pillar-merger, crypto-kms, audit-sink, hook-runner\.$/mu,
+  );
+  assert.match(installation.told, /^Not running: tls-rotator.*--kubeconfig FILE/mu);
+  await assert.rejects(installation.shell('colonnade tls status'), { code: 6, stderr: /--kubeconfig FILE/u });
 });
 
 test('after a restart the master still works, no sample is loaded, and a new bootstrap token is an audited admin', async () => {
-  await copyFile(at(ADMIN_TOKEN), at('first-token'));
+  await copyFile(resolvePath(ADMIN_TOKEN), resolvePath('first-token'));
   const id = randomBytes(8).toString('hex');
-  await writeFile(at(ADMIN_TOKEN), `col_${id}_${randomBytes(32).toString('base64url')}\n`);
+  await writeFile(resolvePath(ADMIN_TOKEN), `col_${id}_${randomBytes(32).toString('base64url')}\n`);
   // Like a running engine, this client logs in as soon as Redis listens.
   const login = { username: 'master-mine', password: await read('mine/redis-password') };
   const engine = new Redis({
@@ -101,34 +104,40 @@ test('after a restart the master still works, no sample is loaded, and a new boo
   });
   const errors = new Set<string>();
   engine.on('error', ({ message }) => errors.add(message));
-  await using started = await start().finally(() => engine.disconnect());
+  await using installation = await start().finally(() => engine.disconnect());
   assert.doesNotMatch([...errors].join(), /WRONGPASS/u);
-  assert.equal(started.redisPort, redisPort);
+  assert.equal(installation.redisPort, redisPort);
   assert.equal(await read('.colonnade/data/cli.env'), addresses);
   assert.match(addresses, /COLONNADE_EXCHANGE_URL='nats:/u);
   assert.match(
-    await started.shell('cat .colonnade/data/nats/jetstream/jetstream/*/streams/EVENTS/meta.inf'),
+    await installation.shell('cat .colonnade/data/nats/jetstream/jetstream/*/streams/EVENTS/meta.inf'),
     /"max_bytes":536870912/u,
   );
-  await untilMasterIsAnswered();
-  const masters = await waitFor('the new token', () => started.shell('colonnade master list'), PATIENTLY);
+  await waitUntilMasterIsServed();
+  const masters = await waitFor(
+    'the new token',
+    () => installation.shell('colonnade master list'),
+    LONG_WAIT,
+  );
   assert.doesNotMatch(masters, /salt-east/u);
   const record = new RegExp(`"name":"${id}".*"subresource":"bootstrap"`, 'u');
   await waitFor(
     'its record',
     async () => record.test(await read('.colonnade/data/audit/audit.log')),
-    PATIENTLY,
+    LONG_WAIT,
   );
-  await started.shell(`export COLONNADE_TOKEN_FILE=first-token; colonnade token delete ${id} --yes`);
+  await installation.shell(`export COLONNADE_TOKEN_FILE=first-token; colonnade token delete ${id} --yes`);
 });
 
 test('a deleted bootstrap token stays deleted, and secrets decrypt without the KEK file', async () => {
-  await rm(at('.colonnade/data/secrets/pillars-kek'));
-  await using started = await start();
+  await rm(resolvePath('.colonnade/data/secrets/pillars-kek'));
+  await using installation = await start();
   const reveal = 'export COLONNADE_TOKEN_FILE=first-token; colonnade pillar reveal pin --base';
-  assert.match(await started.shell(reveal), /^kept/u);
-  await started.shell('export COLONNADE_TOKEN_FILE=first-token; colonnade token create later --role viewer');
-  await assert.rejects(started.shell('colonnade whoami'), /unknown, deleted or expired/u);
+  assert.match(await installation.shell(reveal), /^kept/u);
+  await installation.shell(
+    'export COLONNADE_TOKEN_FILE=first-token; colonnade token create later --role viewer',
+  );
+  await assert.rejects(installation.shell('colonnade whoami'), /unknown, deleted or expired/u);
 });
 
 test('the module for a master replaces an earlier one, and nothing else', async () => {
@@ -138,10 +147,10 @@ test('the module for a master replaces an earlier one, and nothing else', async 
       encoding: 'utf8',
     });
   assert.equal(write('module').status, 0);
-  await writeFile(at('module/lib/earlier.py'), '');
+  await writeFile(resolvePath('module/lib/earlier.py'), '');
   assert.equal(write('module').status, 0);
   await assert.rejects(read('module/lib/earlier.py'));
-  await writeFile(at('module/pillar/own.py'), '');
+  await writeFile(resolvePath('module/pillar/own.py'), '');
   for (const folder of ['module', 'mine', 'first-token'])
     assert.match(write(folder).stderr, /contains other files/u);
 });

@@ -25,13 +25,13 @@ export type StockSystem = AsyncDisposable & {
 /** No mount or process outlives a script in these namespaces. */
 const NAMESPACES = ['--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
 
-const BUILD = `umask 022
+const BUILD_SCRIPT = `umask 022
 export DEBOOTSTRAP_DIR="$TOOLS/root/usr/share/debootstrap" PATH="$PATH:/usr/sbin:$TOOLS/root/usr/bin"
 "$TOOLS/bin/debootstrap" --variant=minbase --components="$COMPONENTS" "$RELEASE" "$ROOT" "$MIRROR"
 chmod 755 "$ROOT"
 rm -r "$ROOT"/var/cache/apt/archives/*.deb "$ROOT"/var/lib/apt/lists/*`;
 
-const ENTER = `umask 022
+const CHROOT_SCRIPT = `umask 022
 mkdir -p root tmp local/bin local/npm
 touch local/bin/node
 ln -sf ../npm/bin/npm-cli.js local/bin/npm
@@ -48,7 +48,7 @@ mount --rbind /dev root/dev
 mount -t proc proc root/proc
 chroot --userspec=65534:65534 root env -i "$@" 2>&1 && echo "exit 0" || echo "exit $?"`;
 
-const LOGIN = `export APT_CONFIG=~/apt.conf NODE_EXTRA_CA_CERTS=~/trusted.pem
+const LOGIN_SCRIPT = `export APT_CONFIG=~/apt.conf NODE_EXTRA_CA_CERTS=~/trusted.pem
 cd ~/"My Project"`;
 
 /** Builds the root file system once, in the tools cache. */
@@ -61,7 +61,7 @@ async function buildRoot(release: string): Promise<string> {
     await installDebian('debootstrap', ['debootstrap'], tools.path, process.env);
     const source = { MIRROR: mirror.url, COMPONENTS: mirror.components.join(), RELEASE: release };
     const env = { ...process.env, ...source, TOOLS: tools.path, ROOT: partial };
-    await runCommand('unshare', [...NAMESPACES, 'sh', '-ec', BUILD], { env });
+    await runCommand('unshare', [...NAMESPACES, 'sh', '-ec', BUILD_SCRIPT], { env });
   };
   await installOnce(root, (partial) =>
     withProgress(`a minimal ${release}`, console.error, () => build(partial)),
@@ -82,10 +82,11 @@ export async function openStockSystem(release: string): Promise<StockSystem> {
   const project = path.join(dir.path, 'user', 'My Project');
   await mkdir(project, { recursive: true });
   await writeFile(path.join(dir.path, 'user', 'trusted.pem'), getCACertificates().join('\n'));
-  const enter = [...NAMESPACES, 'sh', '-ec', ENTER, 'sh', ...shell];
+  const unshareArgs = [...NAMESPACES, 'sh', '-ec', CHROOT_SCRIPT, 'sh', ...shell];
   return {
     project,
-    run: (lines) => runCommand('unshare', [...enter, `${LOGIN}\n${lines}`], { cwd: dir.path, env }),
+    run: (lines) =>
+      runCommand('unshare', [...unshareArgs, `${LOGIN_SCRIPT}\n${lines}`], { cwd: dir.path, env }),
     [Symbol.asyncDispose]: dir[Symbol.asyncDispose],
   };
 }

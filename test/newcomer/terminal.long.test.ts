@@ -8,10 +8,10 @@ import { followPage, type Printed, type Run } from '../support/transcript.ts';
 import { copyBuilt } from './copy-checkout.ts';
 import { startAsUser } from './start-as-user.ts';
 
-async function checkWelcome(told: string): Promise<void> {
-  assert.ok(told.includes('. .colonnade/data/cli.env; npx . status'), told);
-  assert.match(told, / {2}exchange +nats:\/\/127\.0\.0\.1:\d+/u);
-  const [, page, code] = / {2}console .* (http\S+)#\S+code=(\w+)\n/u.exec(told) ?? [];
+async function checkWelcome(output: string): Promise<void> {
+  assert.ok(output.includes('. .colonnade/data/cli.env; npx . status'), output);
+  assert.match(output, / {2}exchange +nats:\/\/127\.0\.0\.1:\d+/u);
+  const [, page, code] = / {2}console .* (http\S+)#\S+code=(\w+)\n/u.exec(output) ?? [];
   const signedIn = await fetch(`${page}sign-in`, {
     method: 'POST',
     headers: { authorization: `Bearer ${code}` },
@@ -21,12 +21,12 @@ async function checkWelcome(told: string): Promise<void> {
 
 /** @returns everything that the examples printed */
 async function followReadme(cwd: string): Promise<string> {
-  let printed = '';
+  let output = '';
   async function adapt(command: string, run: Run): Promise<Printed> {
     // The first block lists the npm scripts, which have tests of their own.
     if (/^npm test /mu.test(command)) return { code: 0, output: '' };
     const result = await run(command);
-    printed += result.output;
+    output += result.output;
     return result;
   }
   // The npm that runs the tests passes its own project's settings along.
@@ -38,7 +38,7 @@ async function followReadme(cwd: string): Promise<string> {
     npm_config_progress: 'false',
   };
   await followPage('../README.md', { cwd, env, adapt });
-  return printed;
+  return output;
 }
 
 test("the README's examples run as written alongside npm start", { timeout: 600_000 }, async () => {
@@ -46,12 +46,12 @@ test("the README's examples run as written alongside npm start", { timeout: 600_
   const cwd = path.join(dir.path, 'My Project');
   await copyBuilt(cwd);
   {
-    await using started = await startAsUser(path.join(cwd, 'scripts', 'colonnade.mjs'), cwd, []);
-    await checkWelcome(started.told);
-    const printed = await followReadme(cwd);
-    assert.match(printed, new RegExp(`pillar-api +${VERSION}`, 'u'));
-    assert.match(printed, /greeting.*good morning/su);
-    assert.match(printed, /total\W+42/u);
+    await using installation = await startAsUser(path.join(cwd, 'scripts', 'colonnade.mjs'), cwd, []);
+    await checkWelcome(installation.told);
+    const output = await followReadme(cwd);
+    assert.match(output, new RegExp(`pillar-api +${VERSION}`, 'u'));
+    assert.match(output, /greeting.*good morning/su);
+    assert.match(output, /total\W+42/u);
   }
   const log = await readFile(path.join(cwd, '.colonnade/data/nats/nats.log'), 'utf8');
   assert.doesNotMatch(log, /Trapped/u, 'nats-server was killed: a graceful stop can lose a record');

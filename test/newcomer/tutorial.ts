@@ -13,15 +13,15 @@ import { startAsUser } from './start-as-user.ts';
  * @param cwd an empty folder next to the package
  */
 export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promise<void> {
-  await using owned = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   const requirements = path.join(import.meta.dirname, '..', 'salt', 'requirements-3008.txt');
   const python = await ensureVenv('salt-3008', await readRequirements(requirements));
-  const library = owned.use(await tempDir('redis')).path;
+  const library = resources.use(await tempDir('redis')).path;
   await copyLibrary(library);
-  const [publish, answers] = [String(await freePort()), String(await freePort())];
+  const [publishPort, returnPort] = [String(await freePort()), String(await freePort())];
   // Salt's daemons are slow to exit, and the page stops them only if every earlier step has passed.
   const groups: number[] = [];
-  owned.defer(async () => {
+  resources.defer(async () => {
     for (const group of [...groups, ...(await readSaltGroups(cwd))]) killGroup(group);
   });
 
@@ -32,11 +32,11 @@ export async function followTutorial(cwd: string, env: NodeJS.ProcessEnv): Promi
     }
     if (command.startsWith('npx colonnade start ')) {
       const program = path.join(cwd, 'node_modules', '.bin', 'colonnade');
-      const { told } = owned.use(await startAsUser(program, cwd, command.split(' ').slice(3), env));
+      const { told } = resources.use(await startAsUser(program, cwd, command.split(' ').slice(3), env));
       return { code: 0, output: told };
     }
     if (command.startsWith('kill ')) groups.push(...(await readSaltGroups(cwd)));
-    return await run(command.replace('14505', publish).replace('14506', answers));
+    return await run(command.replace('14505', publishPort).replace('14506', returnPort));
   }
   await followPage('start/tutorial.md', { cwd, env: { ...env, PYTHONPATH: library }, adapt });
 }
@@ -50,7 +50,9 @@ async function readSaltGroups(cwd: string): Promise<number[]> {
       return Number((await readFile(`/proc/${pid}/stat`, 'utf8')).split(') ')[1]?.split(' ')[2]);
     }),
   );
-  return groups.flatMap((one) => (one.status === 'fulfilled' && one.value > 1 ? [one.value] : []));
+  return groups.flatMap((result) =>
+    result.status === 'fulfilled' && result.value > 1 ? [result.value] : [],
+  );
 }
 
 function killGroup(group: number): void {

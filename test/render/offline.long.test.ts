@@ -26,11 +26,11 @@ import { createRandomEstate, MASTER } from './random-estate.ts';
 const here = import.meta.dirname;
 const skip = await reasonToSkip();
 
-for (let at = 0; at < generatedCases(10); at += 1)
+for (let index = 0; index < generatedCases(10); index += 1)
   test(
-    `Salt reads the same pillars from a rendered tree as from the bridge, for seed ${seed + at}`,
+    `Salt reads the same pillars from a rendered tree as from the bridge, for seed ${seed + index}`,
     { skip, timeout: 600_000 },
-    () => compareEstate(seed + at),
+    () => compareEstate(seed + index),
   );
 
 async function compareEstate(estateSeed: number): Promise<void> {
@@ -48,7 +48,7 @@ async function compareEstate(estateSeed: number): Promise<void> {
     await readRequirements(path.join(here, '../salt/requirements-3008.txt')),
   );
   await copyLibrary(path.join(cli.dir, 'lib'));
-  const pillarsFrom = async (...source: string[]) => {
+  const compilePillars = async (...source: string[]) => {
     const PYTHONPATH = [path.join(cli.dir, 'lib'), path.join(here, '../../infra/salt')].join(path.delimiter);
     const options = { cwd: cli.dir, env: { ...process.env, PYTHONPATH }, maxBuffer: 2 ** 26 };
     const args = ['-W', 'ignore', path.join(here, 'compare_pillars.py'), ...source];
@@ -74,32 +74,35 @@ async function compareEstate(estateSeed: number): Promise<void> {
     inventory_token_file: environment.COLONNADE_TOKEN_FILE,
     inventory_grains: ['site'],
   };
-  const served = await pillarsFrom('bridge', JSON.stringify({ ...bridge, ...inventories }));
+  const served = await compilePillars('bridge', JSON.stringify({ ...bridge, ...inventories }));
 
   await run('render estate --out pillar --grains grains.json --secrets secrets.json', {
     COLONNADE_URL: '',
     COLONNADE_TOKEN_FILE: '',
   });
-  const rendered = await pillarsFrom('local', path.join(cli.dir, 'pillar'));
+  const rendered = await compilePillars('local', path.join(cli.dir, 'pillar'));
   assert.deepEqual(Object.keys(rendered), Object.keys(grains));
   for (const [id, pillar] of entriesOf(rendered)) {
-    const [ours, theirs] = [withoutStatus(pillar), withoutStatus(served[id])];
-    const [actual, expected] = [orderedText(fillStandIns(ours, theirs)), orderedText(theirs)];
+    const [renderedValue, servedValue] = [stripStatus(pillar), stripStatus(served[id])];
+    const [actual, expected] = [
+      orderedText(fillStandIns(renderedValue, servedValue)),
+      orderedText(servedValue),
+    ];
     const differsAt = actual.split('').findIndex((unit, i) => unit !== expected[i]);
-    const near = (text: string) => text.slice(Math.max(0, differsAt - 100), differsAt + 100);
-    assert.ok(actual === expected, `${id} differs:\n${near(actual)}\n${near(expected)}`);
+    const getExcerpt = (text: string) => text.slice(Math.max(0, differsAt - 100), differsAt + 100);
+    assert.ok(actual === expected, `${id} differs:\n${getExcerpt(actual)}\n${getExcerpt(expected)}`);
   }
 
   if (!isSoakTest) return;
   using keyring = createKeyring(cli.dir);
   await run('render --out encrypted --gpg master', keyring.env);
-  const decrypted = await pillarsFrom('local', path.join(cli.dir, 'encrypted'));
+  const decrypted = await compilePillars('local', path.join(cli.dir, 'encrypted'));
   for (const id of Object.keys(grains))
-    assert.equal(orderedText(decrypted[id] ?? null), orderedText(withoutStatus(served[id])), id);
+    assert.equal(orderedText(decrypted[id] ?? null), orderedText(stripStatus(served[id])), id);
 }
 
 /** Keeps only the collections of the `colonnade` key. */
-function withoutStatus(pillar: Value | undefined): Value {
+function stripStatus(pillar: Value | undefined): Value {
   const { collections } = (pillar as ValueObject).colonnade as ValueObject;
   assert.ok(Array.isArray(collections));
   const others = entriesOf(pillar as ValueObject).filter(([name]) => name !== 'colonnade');
@@ -110,11 +113,17 @@ function withoutStatus(pillar: Value | undefined): Value {
 const UNKNOWABLE = /unknown$|^(?:[A-Za-z0-9]{16}){1,2}$|^ssh-ed25519 |^-----BEGIN OPENSSH/u;
 
 /** Replaces each stand-in with the real value, provided that the files couldn't have known it. */
-function fillStandIns(ours: Value, theirs: Value | undefined): Value {
-  if (typeof ours === 'string')
-    return ours.includes('STANDIN') && typeof theirs === 'string' && UNKNOWABLE.test(theirs) ? theirs : ours;
-  if (Array.isArray(ours) && Array.isArray(theirs))
-    return ours.map((item, i) => fillStandIns(item, theirs[i]));
-  if (!isMapping(ours) || !isMapping(theirs)) return ours;
-  return objectOf(entriesOf(ours).map(([key, value]) => [key, fillStandIns(value, theirs[key])]));
+function fillStandIns(renderedValue: Value, servedValue: Value | undefined): Value {
+  if (typeof renderedValue === 'string')
+    return renderedValue.includes('STANDIN') &&
+      typeof servedValue === 'string' &&
+      UNKNOWABLE.test(servedValue)
+      ? servedValue
+      : renderedValue;
+  if (Array.isArray(renderedValue) && Array.isArray(servedValue))
+    return renderedValue.map((item, i) => fillStandIns(item, servedValue[i]));
+  if (!isMapping(renderedValue) || !isMapping(servedValue)) return renderedValue;
+  return objectOf(
+    entriesOf(renderedValue).map(([key, value]) => [key, fillStandIns(value, servedValue[key])]),
+  );
 }

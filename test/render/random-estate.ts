@@ -22,7 +22,7 @@ const RULES = [
   { field: 'properties.grains.site', op: 'ne', value: 'east' },
 ];
 const COLLECTIONS = [...RULES.keys(), 7, 8].map((i) => `c${i}`);
-const AWKWARD: readonly Value[] = [
+const EDGE_CASE_VALUES: readonly Value[] = [
   ...['{{ 7 * 7 }}', '{% if %}', 'two\nlines\n', 'yes', '0644', 1, 1n, null],
   ...[markerOf('!binary', '/wA='), markerOf('!int', '18446744073709551615')],
 ];
@@ -53,20 +53,20 @@ export type RandomEstate = {
 export function createRandomEstate(seed: number): RandomEstate {
   const random = createRandom(seed);
   const values = fc.sample(arbitraryValue(2), { seed, numRuns: 200 }).map(outlineOf);
-  const filed = MINIONS.slice(0, -2);
+  const minionsWithFiles = MINIONS.slice(0, -2);
   const base = { tgt_type: 'root' };
   const scopes = [
     base,
     ...COLLECTIONS.map((id) => ({ tgt_type: 'collection', collection_id: id })),
-    ...filed.map((id) => ({ tgt_type: 'minion', master: MASTER, minion_id: id })),
+    ...minionsWithFiles.map((id) => ({ tgt_type: 'minion', master: MASTER, minion_id: id })),
   ];
   const secrets = objectOf([['vault', fromPlain({ z: 1n, inner: { b: 'sealed', a: [true] } })]]);
-  const pillar = (scope: object, name: string, outline: Value, hidden = false): ValueObject => {
+  const buildPillar = (scope: object, name: string, outline: Value, hidden = false): ValueObject => {
     for (const { marker, path } of markersIn(outline))
       if (marker['!secret'] === 'known') secrets[writeReference(name, path)] = 'known';
     return { kind: 'pillar', ...scope, name, outline, hidden };
   };
-  const strategies = (names: readonly string[]) =>
+  const pickStrategies = (names: readonly string[]) =>
     objectOf(names.map((name) => [name, random.pick(STRATEGIES)]));
   const records: ValueObject[] = [
     ...COLLECTIONS.map((id, i) => {
@@ -79,44 +79,57 @@ export function createRandomEstate(seed: number): RandomEstate {
         rule: RULES[i] ?? null,
       }) as ValueObject;
     }),
-    ...filed.map((id) => ({ kind: 'minion', master: MASTER, id, collections: random.some(COLLECTIONS, 3) })),
+    ...minionsWithFiles.map((id) => ({
+      kind: 'minion',
+      master: MASTER,
+      id,
+      collections: random.some(COLLECTIONS, 3),
+    })),
     { kind: 'pillar', ...base, name: 'vault', value: secrets.vault ?? null, is_secret: true },
-    pillar(base, 'login', { key: markerOf('!generate', { type: 'ssh-key', per: 'minion' }) }, true),
-    ...scopes.flatMap((scope, at) => {
-      const has = (chance: number) => scope === base || random.chance(chance);
-      const shared = { host: `host-${at}`, word: markerOf('!secret', 'unknown') };
+    buildPillar(base, 'login', { key: markerOf('!generate', { type: 'ssh-key', per: 'minion' }) }, true),
+    ...scopes.flatMap((scope, index) => {
+      const shouldInclude = (chance: number) => scope === base || random.chance(chance);
+      const shared = { host: `host-${index}`, word: markerOf('!secret', 'unknown') };
       return [
-        pillar(scope, `in${at}`, true),
-        ...(has(0.3)
-          ? [pillar(scope, MERGE_OPTIONS, strategies(scope === base ? NAMES : random.some(NAMES, 4)))]
+        buildPillar(scope, `in${index}`, true),
+        ...(shouldInclude(0.3)
+          ? [
+              buildPillar(
+                scope,
+                MERGE_OPTIONS,
+                pickStrategies(scope === base ? NAMES : random.some(NAMES, 4)),
+              ),
+            ]
           : []),
-        ...(has(0.3) ? [pillar(scope, 'site', { name: `site-${at}`, more: random.pick(values) })] : []),
-        ...(has(0.3) ? [pillar(scope, 'shared', shared, has(0.7))] : []),
-        ...NAMES.filter(() => has(0.3)).map((name) =>
-          pillar(scope, name, mappingOf(random, values, 2), random.chance(0.03)),
+        ...(shouldInclude(0.3)
+          ? [buildPillar(scope, 'site', { name: `site-${index}`, more: random.pick(values) })]
+          : []),
+        ...(shouldInclude(0.3) ? [buildPillar(scope, 'shared', shared, shouldInclude(0.7))] : []),
+        ...NAMES.filter(() => shouldInclude(0.3)).map((name) =>
+          buildPillar(scope, name, generateMapping(random, values, 2), random.chance(0.03)),
         ),
       ];
     }),
   ];
-  const grains = objectOf(MINIONS.map((id) => [id, grainsOf(random, id)]));
+  const grains = objectOf(MINIONS.map((id) => [id, generateGrains(random, id)]));
   return { records, grains, secrets };
 }
 
-function mappingOf(random: Random, values: readonly Value[], depth: number): Value {
-  const itemOf = (): Value => random.pick(random.pick([AWKWARD, values, REFERENCES]));
-  const memberOf = (): Value => {
-    if (depth > 1 && random.chance(0.3)) return mappingOf(random, values, depth - 1);
+function generateMapping(random: Random, values: readonly Value[], depth: number): Value {
+  const generateItem = (): Value => random.pick(random.pick([EDGE_CASE_VALUES, values, REFERENCES]));
+  const generateMember = (): Value => {
+    if (depth > 1 && random.chance(0.3)) return generateMapping(random, values, depth - 1);
     if (random.chance(0.25))
-      return [itemOf(), ...random.some([...AWKWARD, markerOf('!secret', 'unknown')], 3)];
+      return [generateItem(), ...random.some([...EDGE_CASE_VALUES, markerOf('!secret', 'unknown')], 3)];
     return random.chance(0.3)
       ? random.pick([markerOf('!remove', null), markerOf('!secret', 'unknown'), ...RECIPES])
-      : itemOf();
+      : generateItem();
   };
-  const members = random.some(KEYS, 6).map((key) => [key, memberOf()] as const);
+  const members = random.some(KEYS, 6).map((key) => [key, generateMember()] as const);
   return objectOf(random.chance(0.2) ? [...members, ['given', markerOf('!secret', 'known')]] : members);
 }
 
-function grainsOf(random: Random, id: string): Value {
+function generateGrains(random: Random, id: string): Value {
   return fromPlain({
     id,
     saltversion: '3008.0',

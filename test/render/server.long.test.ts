@@ -16,14 +16,15 @@ test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000
   await using world = await stackForTests();
   await using cli = await bundledCli(environmentOf(world));
   using keyring = createKeyring(cli.dir);
-  const at = (file: string) => path.join(cli.dir, file);
+  const resolvePath = (file: string) => path.join(cli.dir, file);
   const run = async (line: string, expected = 0, env = {}) => {
     const { code, stdout, stderr } = await cli.pipe(line.split(' '), { env: { ...keyring.env, ...env } });
     assert.equal(code, expected, `${line}\n${stdout}${stderr}`);
     return { stdout, stderr };
   };
   const RENDER = 'render --out pillar --gpg master';
-  const textOf = (id: string) => keyring.decrypt(readFileSync(at(`pillar/minions/${id}.sls`), 'utf8'));
+  const readDecrypted = (id: string) =>
+    keyring.decrypt(readFileSync(resolvePath(`pillar/minions/${id}.sls`), 'utf8'));
 
   const write = writeEstate(world.api);
   await world.addMaster('east', ['dev']);
@@ -34,7 +35,7 @@ test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000
   await write.pillar({ tgt_type: 'root', env: 'dev' }, 'word', 'of-dev', true);
 
   await t.test('wrong options and a scoped role are refused, and nothing is written', async () => {
-    for (const [line, code, says] of [
+    for (const [line, code, expectedOutput] of [
       ['render --out pillar', 2, /FOLDER .* or --gpg/u],
       [`${RENDER} estate`, 2, /omit FOLDER/u],
       [`${RENDER} --collection web`, 2, /only with a FOLDER/u],
@@ -43,33 +44,35 @@ test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000
       [`${RENDER} --master east --minion web-2`, 3, /east has no minion web-2; did you mean web-1/u],
       [`${RENDER} --master east --env test`, 3, /east has no environment test\. Choose from: base, dev/u],
     ] as const)
-      assert.match((await run(line, code)).stderr, says);
+      assert.match((await run(line, code)).stderr, expectedOutput);
     await run('token create partial --role viewer --scope secret-reader:collections=web --save partial');
-    const refused = await run(`${RENDER} --master east`, 4, { COLONNADE_TOKEN_FILE: at('partial/token') });
+    const refused = await run(`${RENDER} --master east`, 4, {
+      COLONNADE_TOKEN_FILE: resolvePath('partial/token'),
+    });
     assert.match(refused.stderr, /secret:reveal for the whole estate/u);
-    assert.ok(!existsSync(at('pillar')));
+    assert.ok(!existsSync(resolvePath('pillar')));
   });
 
   await t.test('a terminal shows progress and the environments that were left out', async () => {
-    const words = `${RENDER} --master east`.split(' ');
-    const { output } = await runAsOnTerminal(words, { env: { ...cli.env, ...keyring.env }, cwd: cli.dir });
+    const args = `${RENDER} --master east`.split(' ');
+    const { output } = await runAsOnTerminal(args, { env: { ...cli.env, ...keyring.env }, cwd: cli.dir });
     assert.match(
       output,
       /Reading the estate.*left out: dev.*Wrote the pillars of 3 minions of east .*with 1 secret,/su,
     );
-    assert.match(textOf('db-1'), /word: of-base/u);
+    assert.match(readDecrypted('db-1'), /word: of-base/u);
   });
 
   await t.test('--minion and --env choose what is rendered', async () => {
     await run(`${RENDER} --minion web-1 --env dev`);
-    assert.deepEqual(readdirSync(at('pillar/minions')), ['.rendered', 'web-1.sls']);
-    assert.match(textOf('web-1'), /word: of-dev/u);
+    assert.deepEqual(readdirSync(resolvePath('pillar/minions')), ['.rendered', 'web-1.sls']);
+    assert.match(readDecrypted('web-1'), /word: of-dev/u);
   });
 
   await t.test('COMPATIBILITY=0.4 leaves out the collections', async () => {
-    assert.match(textOf('web-1'), /^colonnade:/mu);
+    assert.match(readDecrypted('web-1'), /^colonnade:/mu);
     await run(`${RENDER} --minion web-1`, 0, { COMPATIBILITY: '0.4' });
-    assert.doesNotMatch(textOf('web-1'), /^colonnade:/mu);
+    assert.doesNotMatch(readDecrypted('web-1'), /^colonnade:/mu);
   });
 
   await t.test(
@@ -86,7 +89,7 @@ test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000
       const { stdout, stderr } = await run(`${RENDER} --master east --json`, 8);
       assert.match(stderr, /db-1: broken: .*not been generated.*db-2: broken: .*nowhere.*2 of 3 minions/su);
       assert.equal(JSON.parse(stdout).failed.length, 2);
-      assert.match(textOf('web-1'), /word: of-base/u);
+      assert.match(readDecrypted('web-1'), /word: of-base/u);
 
       const requirements = path.join(import.meta.dirname, '../salt/requirements-3008.txt');
       const python = await ensureVenv('salt-3008', await readRequirements(requirements));
@@ -96,10 +99,10 @@ test('rendering from the server', { skip: await reasonToSkip(), timeout: 600_000
         enable_fqdns_grains: false,
         gpg_keydir: keyring.env.GNUPGHOME,
         file_roots: { base: [cli.dir] },
-        pillar_roots: { base: [at('pillar')] },
+        pillar_roots: { base: [resolvePath('pillar')] },
       };
-      writeFileSync(at('minion'), JSON.stringify(config));
-      writeFileSync(at('nothing.sls'), 'nothing: test.nop');
+      writeFileSync(resolvePath('minion'), JSON.stringify(config));
+      writeFileSync(resolvePath('nothing.sls'), 'nothing: test.nop');
       const args = ['--local', '-c', cli.dir, 'state.apply', 'nothing'];
       const salt = spawnSync(path.join(path.dirname(python), 'salt-call'), args, { encoding: 'utf8' });
       assert.match(salt.stdout, /Pillar failed to render/u, salt.stderr);

@@ -81,7 +81,7 @@ test('COMPATIBILITY=0.4', async (t) => {
   });
 
   await t.test('a move is a deletion and a creation, before and after it is applied', async () => {
-    const rowsOf = ({ changes }: { changes: Record<string, string>[] }) =>
+    const formatChanges = ({ changes }: { changes: Record<string, string>[] }) =>
       changes.map((row) => `${row.op} ${row.scope} ${row.path}`);
     const { id } = await run('pillar move motd --collection web --to-base --propose --reason Share', 9);
     const open = await run(`proposal get ${id}`);
@@ -90,6 +90,6 @@ test('COMPATIBILITY=0.4', async (t) => {
     });
     const applied = await run(`proposal get ${id}`);
     for (const view of [open, open.plan, applied, applied.written])
-      assert.deepEqual(rowsOf(view), ['delete collection web motd (move)', 'create base motd (move)']);
+      assert.deepEqual(formatChanges(view), ['delete collection web motd (move)', 'create base motd (move)']);
   });
 });

@@ -41,7 +41,7 @@ const DEPARTURES = {
   move: { words: ['n'], master: 'n', id: 'till-1' },
   delete: { words: ['--yes'], master: 'm', id: 'till-1' },
 };
-const OF_TILLS = {
+const TILLS_RULE = {
   all: [
     { field: 'master', op: 'eq', value: 'm' },
     { field: 'minion_id', op: 'glob', pattern: 'till-*' },
@@ -49,7 +49,7 @@ const OF_TILLS = {
 };
 const HOSTS = ['shop-1', 'shop-2', 'shop-3'];
 const scope = fc.constantFrom('base', 'prod', 'tools', 'cache');
-const generated = fc.oneof(
+const arbitraryStep = fc.oneof(
   fc.record({
     host: fc.constantFrom(...HOSTS),
     collections: fc.shuffledSubarray(['prod', 'tools', 'cache'], { minLength: 1 }),
@@ -65,12 +65,12 @@ const generated = fc.oneof(
       leaves: fc.constantFrom('rename', 'move', 'delete'),
       collections: fc.subarray(['tools', 'cache']).map((others) => ['prod', ...others]),
     }),
-    // A departure takes three proposals, and `FIRST` already has one of each kind.
+    // A departure takes three proposals, and `FIRST_STEPS` already has one of each kind.
     weight: isSoakTest ? 1 : 0,
   },
 );
 /** Every run includes an outage, a new host whose pillar lacks a grain, and each kind of departure. */
-const FIRST: Step[] = [
+const FIRST_STEPS: Step[] = [
   { scope: 'cache', name: 'redis', shape: 'text' },
   { scope: 'prod', name: 'sessions', shape: 'reference' },
   { host: 'shop-2', collections: ['prod'] },
@@ -82,7 +82,7 @@ const FIRST: Step[] = [
   { leaves: 'delete', collections: ['prod', 'cache'] },
 ];
 /** These overflow the list of effects. They come last, because they would slow down every later step. */
-const LAST: Step[] = [
+const LAST_STEPS: Step[] = [
   // If it only became protected in the last step, its whole pillar would be listed instead.
   { host: 'shop-1', collections: ['prod'] },
   { scope: 'base', name: 'big', shape: 'mapping' },
@@ -99,10 +99,10 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   await using dir = await tempDir('reviews');
   const { api, secrets } = world.stack;
   const lead = (await addUser(world, { sub: 'lead', roles: ['viewer'] })).token;
-  const run = async (words: string[], codes = [0], token = secrets.adminToken) => {
+  const run = async (args: string[], codes = [0], token = secrets.adminToken) => {
     const env = { COLONNADE_URL: api.url, COLONNADE_TOKEN: token };
-    const { code, stdout, stderr } = await runInProcess(words, { env, cwd: dir.path });
-    assert.ok(codes.includes(code ?? -1), `${words.join(' ').slice(0, 200)}: ${code}\n${stdout}${stderr}`);
+    const { code, stdout, stderr } = await runInProcess(args, { env, cwd: dir.path });
+    assert.ok(codes.includes(code ?? -1), `${args.join(' ').slice(0, 200)}: ${code}\n${stdout}${stderr}`);
     return stdout;
   };
   const merge = async (id: string, master = 'm'): Promise<Pillars> => {
@@ -115,7 +115,7 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   const members = new Map(HOSTS.slice(0, 2).map((host) => [host, ['prod', 'cache']]));
   for (const id of ['m', 'n']) await world.addMaster(id);
   for (const id of ['prod', 'tools', 'cache', 'bulk', 'tills']) await write.collection(id);
-  await world.api.call('PUT', '/collections/tills/rule', fromPlain(OF_TILLS), { 'if-match': '*' });
+  await world.api.call('PUT', '/collections/tills/rule', fromPlain(TILLS_RULE), { 'if-match': '*' });
   await write.pillar({ tgt_type: 'collection', collection_id: 'tills' }, 'drawer', 'w1000w');
   for (const [host, collections] of [...members, ['spare', []] as const])
     await write.minion('m', host, [...collections]);
@@ -128,15 +128,15 @@ test('the CLI, Markdown and the console show or count all that a protected minio
   const propose = async (command: string[]): Promise<string> =>
     JSON.parse(await run([...command, '--propose', '--reason', 'Testing', '--json'], [9])).id;
   const readReviews = async (id: string) => ({
-    CLI: readText(await run(['proposal', 'get', id], [0], lead)),
+    CLI: parseTextReview(await run(['proposal', 'get', id], [0], lead)),
     console: await readConsole(tab, id),
   });
   const approve = (id: string) => run(['proposal', 'approve', id, '--apply', '--yes'], [0], lead);
 
   async function checkDeparture({ leaves, collections }: Departure): Promise<void> {
     const { words, master, id } = DEPARTURES[leaves];
-    const joins = collections.flatMap((one) => ['--collection', one]);
-    await approve(await propose(['minion', 'set', 'm', 'till-1', ...joins]));
+    const collectionArgs = collections.flatMap((collection) => ['--collection', collection]);
+    await approve(await propose(['minion', 'set', 'm', 'till-1', ...collectionArgs]));
     const before = await merge('till-1');
     const proposal = await propose(['minion', leaves, 'm', 'till-1', ...words]);
     const reviews = await readReviews(proposal);
@@ -147,18 +147,24 @@ test('the CLI, Markdown and the console show or count all that a protected minio
     }
     const after = await merge(id, master);
     for (const [medium, review] of Object.entries(reviews)) {
-      const where = `${medium}, ${leaves} with ${collections}`;
-      assertComplete(review, 'till-1', before, after, where);
-      const rows = [...review].flatMap(([title, some]) => (title.startsWith('Effects on') ? some : []));
-      for (const name of rows.map(nameOf).filter((one) => before.has(one)))
-        assert.notEqual(before.get(name), after.get(name), `${where}: ${name} is listed, but stays the same`);
+      const label = `${medium}, ${leaves} with ${collections}`;
+      assertComplete(review, 'till-1', before, after, label);
+      const rows = [...review].flatMap(([title, sectionRows]) =>
+        title.startsWith('Effects on') ? sectionRows : [],
+      );
+      for (const name of rows.map(getPillarName).filter((candidate) => before.has(candidate)))
+        assert.notEqual(before.get(name), after.get(name), `${label}: ${name} is listed, but stays the same`);
     }
     const removal = await propose(['minion', 'delete', master, id, '--yes']);
     await (leaves === 'delete' ? run(['proposal', 'apply', removal]) : approve(removal));
   }
 
   const seen = new Set<string>();
-  for (const [i, step] of [...FIRST, ...fc.sample(generated, isSoakTest ? 200 : 10), ...LAST].entries()) {
+  for (const [i, step] of [
+    ...FIRST_STEPS,
+    ...fc.sample(arbitraryStep, isSoakTest ? 200 : 10),
+    ...LAST_STEPS,
+  ].entries()) {
     if ('leaves' in step) {
       await checkDeparture(step);
       continue;
@@ -174,25 +180,28 @@ test('the CLI, Markdown and the console show or count all that a protected minio
       'a plan counts the pillars that it omits',
     );
     const id = await propose(command);
-    const reviews = { ...(await readReviews(id)), Markdown: readMarkdown(markdown) };
+    const reviews = { ...(await readReviews(id)), Markdown: parseMarkdownReview(markdown) };
 
-    const had = new Map(members);
+    const previousMembers = new Map(members);
     const before = new Map<string, Pillars>();
     // A new host is compared with one that is in no collection.
-    for (const host of HOSTS) before.set(host, await merge(had.has(host) ? host : 'spare'));
+    for (const host of HOSTS) before.set(host, await merge(previousMembers.has(host) ? host : 'spare'));
     const isHeld = [...reviews.console.values()].flat().some((row) => row.includes('The protection prod'));
     await (isHeld ? approve(id) : run(['proposal', 'apply', id]));
     if ('host' in step) members.set(step.host, step.collections);
 
     for (const [host, collections] of members) {
-      const [was, is] = [had.get(host)?.includes('prod'), collections.includes('prod')];
-      if (!was && !is) continue;
+      const [wasProtected, isProtected] = [
+        previousMembers.get(host)?.includes('prod'),
+        collections.includes('prod'),
+      ];
+      if (!wasProtected && !isProtected) continue;
       const after = await merge(host);
       for (const [medium, review] of Object.entries(reviews)) {
         // A proposal shows the whole pillar of a minion that becomes protected.
-        const old = was || medium === 'Markdown' ? (before.get(host) as Pillars) : new Map();
-        const where = `${medium}, ${host}, step ${i}: ${JSON.stringify(step)}`;
-        for (const kind of assertComplete(review, host, old, after, where)) seen.add(`${medium} ${kind}`);
+        const old = wasProtected || medium === 'Markdown' ? (before.get(host) as Pillars) : new Map();
+        const label = `${medium}, ${host}, step ${i}: ${JSON.stringify(step)}`;
+        for (const kind of assertComplete(review, host, old, after, label)) seen.add(`${medium} ${kind}`);
       }
     }
   }
@@ -216,16 +225,16 @@ function editFiles(folder: string, step: Edit, word: string): string[] | undefin
     document.set('collections', step.collections);
     return save(['minion', 'set', 'm', step.host, ...step.collections.flatMap((id) => ['--collection', id])]);
   }
-  const [at, text] = [['pillars', step.name], SHAPES[step.shape](word)];
+  const [keyPath, text] = [['pillars', step.name], SHAPES[step.shape](word)];
   const target = [
     step.name,
     '--force',
     ...(step.scope === 'base' ? ['--base'] : ['--collection', step.scope]),
   ];
-  const exists = document.hasIn(at);
+  const exists = document.hasIn(keyPath);
   if (text === undefined)
-    return exists && document.deleteIn(at) ? save(['pillar', 'delete', ...target, '--yes']) : undefined;
-  document.setIn(at, parseDocument(text).contents);
+    return exists && document.deleteIn(keyPath) ? save(['pillar', 'delete', ...target, '--yes']) : undefined;
+  document.setIn(keyPath, parseDocument(text).contents);
   return save(['pillar', exists ? 'set' : 'create', ...target, '--as', 'yaml', '--value', text]);
 }
 
@@ -235,41 +244,46 @@ function assertComplete(
   host: string,
   before: Pillars,
   after: Pillars,
-  where: string,
+  label: string,
 ): string[] {
-  const rowsOf = (title: RegExp) =>
-    [...review].flatMap(([one, rows]) => (title.test(one) ? [one, ...rows] : []));
-  const all = rowsOf(/./u).join('\n');
-  const message = (what: string) => `${where}\n${what}\n${all.slice(0, 3000)}`;
-  const lists = (title: RegExp, name: string) =>
-    rowsOf(title).some((row) => nameOf(row) === name && (row.includes(`m/${host}`) || row.includes('all 4')));
-  const wordsOf = (text = '') => new Set(text.match(/w\d+w/gu));
-  const faultsOf = (text = '') => text.includes('"fault"');
+  const findRows = (title: RegExp) =>
+    [...review].flatMap(([heading, rows]) => (title.test(heading) ? [heading, ...rows] : []));
+  const fullText = findRows(/./u).join('\n');
+  const formatMessage = (detail: string) => `${label}\n${detail}\n${fullText.slice(0, 3000)}`;
+  const isListed = (title: RegExp, name: string) =>
+    findRows(title).some(
+      (row) => getPillarName(row) === name && (row.includes(`m/${host}`) || row.includes('all 4')),
+    );
+  const extractWords = (text = '') => new Set(text.match(/w\d+w/gu));
+  const hasFailure = (text = '') => text.includes('"fault"');
   const kinds: string[] = [];
   const missing: string[] = [];
   for (const name of new Set([...before.keys(), ...after.keys()])) {
-    const [had, has] = [before.get(name), after.get(name)];
-    if (faultsOf(has) && !faultsOf(had)) {
-      assert.ok(lists(/^Broken references/u, name), message(`${name} breaks`));
+    const [previous, current] = [before.get(name), after.get(name)];
+    if (hasFailure(current) && !hasFailure(previous)) {
+      assert.ok(isListed(/^Broken references/u, name), formatMessage(`${name} breaks`));
       kinds.push('broken');
     }
-    const gained = wordsOf(has).difference(wordsOf(had));
-    if (gained.size === 0 && wordsOf(had).isSubsetOf(wordsOf(has))) continue;
+    const gained = extractWords(current).difference(extractWords(previous));
+    if (gained.size === 0 && extractWords(previous).isSubsetOf(extractWords(current))) continue;
     kinds.push(gained.size > 0 ? 'gained' : 'lost');
-    if (!lists(/^(?:Effects on|Pillars of|Broken references)/u, name)) missing.push(name);
-    else if (!/left out|not all shown/u.test(all))
-      for (const word of gained) assert.ok(all.includes(word), message(`${name} gets ${word}`));
+    if (!isListed(/^(?:Effects on|Pillars of|Broken references)/u, name)) missing.push(name);
+    else if (!/left out|not all shown/u.test(fullText))
+      for (const word of gained) assert.ok(fullText.includes(word), formatMessage(`${name} gets ${word}`));
   }
-  const named = new Set(rowsOf(/^More paths/u).map((row) => row.split(':')[0]));
-  const counts = rowsOf(/^Effects on/u)
+  const listedNames = new Set(findRows(/^More paths/u).map((row) => row.split(':')[0]));
+  const counts = findRows(/^Effects on/u)
     .join('\n')
     .matchAll(/(\d+) (?:more left out|pillars? ha(?:s|ve) more)/gu);
-  const counted = [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
-  assert.ok(missing.filter((name) => !named.has(name)).length <= counted, message(`${missing} left out`));
+  const omittedCount = [...counts].reduce((sum, [, count]) => sum + Number(count), 0);
+  assert.ok(
+    missing.filter((name) => !listedNames.has(name)).length <= omittedCount,
+    formatMessage(`${missing} left out`),
+  );
   return missing.length > 0 ? [...kinds, 'cut'] : kinds;
 }
 
-function nameOf(row: string): string {
+function getPillarName(row: string): string {
   return row.split(/[:\s]/u)[0] ?? '';
 }
 
@@ -278,12 +292,12 @@ function splitRows(text: string): string[] {
   return text.split(/\n(?! *(?:[-+] )?\|)/u).map((row) => row.replace(/^ *(?:[-+~!*] )?/u, ''));
 }
 
-function readText(text: string): Review {
+function parseTextReview(text: string): Review {
   const sections = text.split(/\n(?! )/u).map(splitRows);
   return new Map(sections.map(([title = '', ...rows]) => [title, rows]));
 }
 
-function readMarkdown(text: string): Review {
+function parseMarkdownReview(text: string): Review {
   const sections = text.split('\n\n**').map(splitRows);
   return new Map(sections.map(([title = '', ...rows]) => [title, rows]));
 }

@@ -23,14 +23,14 @@ const WEB = 'estate/collections/web.yaml';
 const MANUAL = readFileSync(path.join(import.meta.dirname, '../../docs/pillars/git.md'), 'utf8');
 
 /** Returns the claims that the manual recommends for a CI rule. */
-const claimsOf = (platform: string, rule: string): Record<string, string> =>
+const getRecommendedClaims = (platform: string, rule: string): Record<string, string> =>
   parse(
     new RegExp(`^\\| ${platform} .*\`${rule}\` \\| \`(.*)\``, 'mu').exec(MANUAL)?.[1] ?? assert.fail(rule),
   );
-const MAIN_BRANCH = claimsOf('GitLab', 'estate-apply');
+const MAIN_BRANCH_CLAIMS = getRecommendedClaims('GitLab', 'estate-apply');
 
 /** A stand-in for `gh api` that lists the comments in $COMMENTS, and prints any other request. */
-const GH = `gh() {
+const GH_STUB = `gh() {
   if [ "$2" = --paginate ]; then jq -r "$5" <<< "$COMMENTS"; else echo "gh $*"; cat plan.md; fi
 }`;
 
@@ -38,23 +38,23 @@ const readRecipe = (name: string) =>
   parse(readFileSync(path.join(import.meta.dirname, '../../docs/examples/ci', name), 'utf8'));
 
 /**
- * Tests pull, plan and apply with real git, on the store that `envOf` configures. Each test continues from the previous
+ * Tests pull, plan and apply with real git, on the store that `getStoreEnv` configures. Each test continues from the previous
  * one.
  */
-export function testFiles(envOf: () => Promise<Record<string, string>>): void {
-  const owned = new AsyncDisposableStack();
+export function testFiles(getStoreEnv: () => Promise<Record<string, string>>): void {
+  const resources = new AsyncDisposableStack();
   let world: TestStack;
   let cli: Cli;
   let bridge: BridgeClient;
   let platform: Awaited<ReturnType<typeof startOidcIssuer>>;
 
   before(async () => {
-    platform = owned.use(await startOidcIssuer(AUDIENCE));
+    platform = resources.use(await startOidcIssuer(AUDIENCE));
     const ci = Object.entries({
-      'estate-plan': claimsOf('GitLab', 'estate-plan'),
-      'estate-apply': MAIN_BRANCH,
-      'github-estate-plan': claimsOf('GitHub', 'estate-plan'),
-      'github-estate-apply': claimsOf('GitHub', 'estate-apply'),
+      'estate-plan': getRecommendedClaims('GitLab', 'estate-plan'),
+      'estate-apply': MAIN_BRANCH_CLAIMS,
+      'github-estate-plan': getRecommendedClaims('GitHub', 'estate-plan'),
+      'github-estate-apply': getRecommendedClaims('GitHub', 'estate-apply'),
       other: { project_id: '7' },
     });
     const signIn = {
@@ -62,12 +62,12 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       ci: ci.map(([name, claims]) => ({ name, claims, issuer: platform.url, roles: [] })),
     };
     const SIGN_IN_FILE = await privateFile(
-      owned.use(await tempDir('files')).path,
+      resources.use(await tempDir('files')).path,
       'sign-in.json',
       JSON.stringify(signIn),
     );
-    world = owned.use(await stackForTests({ env: { ...(await envOf()), SIGN_IN_FILE } }));
-    cli = owned.use(await bundledCli(environmentOf(world)));
+    world = resources.use(await stackForTests({ env: { ...(await getStoreEnv()), SIGN_IN_FILE } }));
+    cli = resources.use(await bundledCli(environmentOf(world)));
     await openShell(cli);
     bridge = world.bridge(await world.addMaster('m1'));
     const write = writeEstate(world.api);
@@ -83,11 +83,11 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     });
     git('init', '--quiet', '--initial-branch=main');
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  async function run(line: string, code = 0, more: Parameters<Cli['pipe']>[1] = {}): Promise<string> {
-    const { code: ended, stdout, stderr } = await cli.pipe(splitWords(line), more);
-    assert.equal(ended, code, `${line}\n${stdout}${stderr}`);
+  async function run(line: string, code = 0, options: Parameters<Cli['pipe']>[1] = {}): Promise<string> {
+    const { code: exitCode, stdout, stderr } = await cli.pipe(splitWords(line), options);
+    assert.equal(exitCode, code, `${line}\n${stdout}${stderr}`);
     assert.ok(!(stdout + stderr).includes(SECRET), line);
     return stdout + stderr;
   }
@@ -98,15 +98,15 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     git('add', '--all', 'estate');
     git('commit', '--quiet', '--message', subject);
   }
-  const textOf = (file: string) => readFileSync(path.join(cli.dir, file), 'utf8');
+  const readText = (file: string) => readFileSync(path.join(cli.dir, file), 'utf8');
   function save(file: string, text: string): void {
     mkdirSync(path.dirname(path.join(cli.dir, file)), { recursive: true });
     writeFileSync(path.join(cli.dir, file), text);
   }
   const edit = (file: string, from: string | RegExp, to: string) =>
-    save(file, textOf(file).replace(from, to));
+    save(file, readText(file).replace(from, to));
   const undo = () => git('checkout', '--quiet', 'HEAD', '--', 'estate') + git('clean', '-fdq', 'estate');
-  async function received(minionId: string) {
+  async function fetchPillar(minionId: string) {
     const reply = await bridge.ask({ minionId, pillarenv: 'auto' });
     assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
     return toPlain(reply.pillar) as { motd?: string; nginx?: Record<string, unknown>; db?: object };
@@ -118,8 +118,8 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('pull estate', 0, asViewer);
     const files = globSync('estate/**/*.yaml', { cwd: cli.dir });
     assert.equal(new Set(files.map((file) => file.toLowerCase())).size, 7, files.join());
-    assert.ok(!files.map(textOf).join().includes(SECRET));
-    assert.match(textOf(WEB), /password: !secret\n.*- !sealed \w+/su);
+    assert.ok(!files.map(readText).join().includes(SECRET));
+    assert.match(readText(WEB), /password: !secret\n.*- !sealed \w+/su);
     assert.match(await run('plan estate --check', 0, asViewer), /No changes/u);
     assert.match(await run('pull estate', 0, asViewer), /The files match the estate/u);
 
@@ -134,7 +134,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   });
 
   test('the plan predicts what the minions get, and the apply records the commit', async () => {
-    const was = await received('web-1');
+    const previous = await fetchPillar('web-1');
     edit(WEB, 'workers: 8', 'workers: 16   # one for each core');
     const rule = 'rule: {field: minion_id, op: glob, pattern: "db-*"}';
     save('estate/collections/db.yaml', `${rule}\npillars:\n  db: {login: !generate password}\n`);
@@ -143,13 +143,13 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.doesNotMatch(await run('plan estate --no-values'), /8 -> 16/u);
     assert.match(plan, /\+ db .*secret gained.* m1\/db-1/u);
     assert.match(await run('apply estate'), /uncommitted changes.*/su);
-    assert.equal((await received('web-1')).nginx?.workers, 8);
+    assert.equal((await fetchPillar('web-1')).nginx?.workers, 8);
     commit('More workers');
     await run(`apply estate --confirm ${'0'.repeat(64)}`, 5);
     await writeEstate(world.api).minion('m1', 'db-2', []);
     await run(`apply estate --confirm ${/Digest: (\w+)/u.exec(plan)?.[1]}`);
-    assert.deepEqual((await received('web-1')).nginx, { ...was.nginx, workers: 16 });
-    assert.ok((await received('db-2')).db);
+    assert.deepEqual((await fetchPillar('web-1')).nginx, { ...previous.nginx, workers: 16 });
+    assert.ok((await fetchPillar('db-2')).db);
     assert.match(await run('history nginx --collection web'), /More workers/u);
     await run('plan estate --check');
   });
@@ -161,7 +161,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('apply estate');
     await run('pull again');
     assert.match(
-      textOf(file.replace('estate', 'again')),
+      readText(file.replace('estate', 'again')),
       /80: http\n +443: !!binary AQI=\n +logo: !!binary AAE=/u,
     );
   });
@@ -196,13 +196,13 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     undo();
     await run('pull estate');
     assert.equal(git('diff', '--numstat', '--', WEB), `1\t1\t${WEB}`);
-    assert.match(textOf(WEB), /workers: 4 {3}# one for each core/u);
+    assert.match(readText(WEB), /workers: 4 {3}# one for each core/u);
     commit('Take the night over');
     assert.match(await run('apply estate'), /No changes/u);
   });
 
   test('files cannot add a secret, break a reference, or drop a generated value without asking', async () => {
-    for (const [from, to, code, said] of [
+    for (const [from, to, code, expectedOutput] of [
       [/password: !secret/u, `password: !secret ${SECRET}`, 2, /web\.yaml:5: .*must not hold a secret/u],
       [/password: !secret/u, 'pass_phrase: !secret', 2, /no secret is stored at this path/u],
       [
@@ -216,7 +216,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       ['cookie:', 'session:', 7, /nginx:cookie would be dropped/u],
     ] as const) {
       edit(WEB, from, to);
-      assert.match(await run('plan estate', code), said);
+      assert.match(await run('plan estate', code), expectedOutput);
       undo();
     }
   });
@@ -245,7 +245,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     await run('pillar seal db_url --collection web --yes');
     assert.match(await run('pull estate', 5), /if you only sealed values .* add --yes/u);
     await run('pull estate --yes');
-    assert.match(textOf(WEB), /db_url: !secret/u);
+    assert.match(readText(WEB), /db_url: !secret/u);
     commit('Seal the URL');
     await run('apply estate');
     edit(WEB, 'db_url: !secret', 'db_url: typed');
@@ -261,25 +261,25 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   });
 
   test('common variations in saved files either change nothing or are refused with their location', async () => {
-    const text = textOf(WEB);
-    const was = await received('web-1');
-    for (const [file, saved, said] of [
+    const text = readText(WEB);
+    const previous = await fetchPillar('web-1');
+    for (const [file, content, expectedOutput] of [
       [WEB.replace('.yaml', '.yml'), text, /web\.yml: its name must end in \.yaml/u],
       [WEB.replace('web', 'WEB'), text, /WEB\.yaml: file names must be lowercase/u],
       [WEB, text.replace('  nginx', '\tnginx'), /web\.yaml:2: .*tab/u],
       [WEB, text.replace('  nginx', '<<<<<<< HEAD\n  nginx'), /web\.yaml:2: found a git conflict marker/u],
     ] as const) {
       rmSync(path.join(cli.dir, WEB));
-      save(file, saved);
+      save(file, content);
       commit('Save it wrongly');
-      assert.match(await run('apply estate', 2), said);
+      assert.match(await run('apply estate', 2), expectedOutput);
       git('reset', '--quiet', '--hard', 'HEAD~');
     }
     for (const file of [WEB, 'estate/estate.yaml'])
-      save(file, `\ufeff${textOf(file).replaceAll('\n', '\r\n')}`);
+      save(file, `\ufeff${readText(file).replaceAll('\n', '\r\n')}`);
     commit('Save it on Windows');
     assert.match(await run('apply estate'), /No changes/u);
-    assert.deepEqual(await received('web-1'), was);
+    assert.deepEqual(await fetchPillar('web-1'), previous);
     git('revert', '--no-edit', 'HEAD');
     await run('apply estate');
   });
@@ -300,7 +300,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     edit('estate/estate.yaml', 'max_deletions: 1', 'max_deletions: 2');
     commit('Drop db');
     await run('apply estate');
-    assert.equal((await received('db-1')).db, undefined);
+    assert.equal((await fetchPillar('db-1')).db, undefined);
     await run('collection get db', 3);
   });
 
@@ -328,7 +328,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       XDG_CONFIG_HOME: shared.variables.XDG_CONFIG_HOME.replace('$CI_PROJECT_DIR', cli.dir),
       CI_MERGE_REQUEST_TARGET_BRANCH_NAME: 'main',
     };
-    const job = async (lines: readonly string[], claims: object) =>
+    const runGitLabJob = async (lines: readonly string[], claims: object) =>
       await runJob(lines.join('\n'), {
         ...variables,
         ID_TOKEN: await platform.sign({ sub: 'job', ...claims }),
@@ -344,46 +344,48 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     edit(WEB, 'user: www', 'user: nginx');
     commit('Run as nginx');
     assert.match(
-      await job([login, 'colonnade apply estate'], { project_id: '42' }),
+      await runGitLabJob([login, 'colonnade apply estate'], { project_id: '42' }),
       /^4 (?!.*--may apply).*only to plan/su,
     );
     assert.match(
-      await job([login.replace('estate-plan', 'other'), 'colonnade plan estate'], { project_id: '7' }),
+      await runGitLabJob([login.replace('estate-plan', 'other'), 'colonnade plan estate'], {
+        project_id: '7',
+      }),
       /^4 /u,
     );
-    assert.match(await job(apply.script, MAIN_BRANCH), /^0 /u);
-    assert.equal((await received('web-1')).nginx?.user, 'nginx');
+    assert.match(await runGitLabJob(apply.script, MAIN_BRANCH_CLAIMS), /^0 /u);
+    assert.equal((await fetchPillar('web-1')).nginx?.user, 'nginx');
     await assertSignsOut(shared.after_script.join('\n'), variables);
 
     git('checkout', '--quiet', request);
-    const planned = await job(plan.script, { project_id: '42' });
+    const planned = await runGitLabJob(plan.script, { project_id: '42' });
     git('checkout', '--quiet', 'main');
     assert.match(planned, /^0 .*<!-- colonnade plan -->.*collection late/su);
     assert.doesNotMatch(planned, /nginx:user/u);
 
     await run('repository untrust main --ci estate-plan');
-    assert.match(await job([login, 'colonnade plan estate'], { project_id: '42' }), /^4 /u);
+    assert.match(await runGitLabJob([login, 'colonnade plan estate'], { project_id: '42' }), /^4 /u);
     await run('repository trust main --ci estate-plan --may plan');
-    assert.match(await job([login, 'colonnade plan estate'], { project_id: '42' }), /^0 /u);
+    assert.match(await runGitLabJob([login, 'colonnade plan estate'], { project_id: '42' }), /^0 /u);
   });
 
   /** Checks that a job kept its sign-in in its own folder, and that its last step ends it on the server. */
   async function assertSignsOut(script: string, variables: { XDG_CONFIG_HOME: string }): Promise<void> {
     const file = path.join(variables.XDG_CONFIG_HOME, 'colonnade/profiles.json');
     const { url, token } = JSON.parse(readFileSync(file, 'utf8')).profiles.default;
-    const status = async () =>
+    const fetchStatus = async () =>
       (await fetch(`${url}/whoami`, { headers: { authorization: `Bearer ${token}` } })).status;
-    assert.equal(await status(), 200);
+    assert.equal(await fetchStatus(), 200);
     assert.match(await runJob(script, variables), /^0 /u);
-    assert.equal(await status(), 401);
+    assert.equal(await fetchStatus(), 401);
   }
 
   test("GitHub's jobs fetch their token, keep one comment up to date, apply, and sign out", async () => {
-    for (const may of ['plan', 'apply'])
-      await run(`repository trust main --ci github-estate-${may} --may ${may}`);
+    for (const permission of ['plan', 'apply'])
+      await run(`repository trust main --ci github-estate-${permission} --may ${permission}`);
     edit(WEB, 'user: nginx', 'user: httpd');
     commit('Run as httpd');
-    let changed = {};
+    let claimOverrides = {};
     await using actions = createServer(async (_, response) => {
       const claims = {
         sub: 'job',
@@ -391,7 +393,7 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
         ref: 'refs/heads/main',
         ref_protected: 'true',
         event_name: 'push',
-        ...changed,
+        ...claimOverrides,
       };
       response.end(JSON.stringify({ value: await platform.sign(claims) }));
     });
@@ -404,20 +406,23 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       NUMBER: '5',
     };
     type Step = { run: string; env: { XDG_CONFIG_HOME: string } };
-    const variablesOf = ({ env }: Step) => ({
+    const buildVariables = ({ env }: Step) => ({
       ...runner,
       XDG_CONFIG_HOME: env.XDG_CONFIG_HOME.replace(/\$\{\{ runner\.temp \}\}/u, path.join(cli.dir, 'temp')),
     });
     const runStep = (step: Step, comments: object[] = []) =>
-      runJob(`set -o pipefail\n${GH}\n${step.run.replace('--ci ', '--ci github-')}`, {
-        ...variablesOf(step),
+      runJob(`set -o pipefail\n${GH_STUB}\n${step.run.replace('--ci ', '--ci github-')}`, {
+        ...buildVariables(step),
         COMMENTS: JSON.stringify(comments),
       });
     const { plan, apply } = readRecipe('github-actions.yml').jobs;
 
-    const comment = (id: number, login: string, body: string) => ({ id, user: { login }, body });
-    const earlier = comment(1, 'github-actions[bot]', '<!-- colonnade plan -->\nNo changes');
-    const others = [comment(2, 'github-actions[bot]', 'Coverage: 90%'), comment(3, 'eve', earlier.body)];
+    const buildComment = (id: number, login: string, body: string) => ({ id, user: { login }, body });
+    const earlier = buildComment(1, 'github-actions[bot]', '<!-- colonnade plan -->\nNo changes');
+    const others = [
+      buildComment(2, 'github-actions[bot]', 'Coverage: 90%'),
+      buildComment(3, 'eve', earlier.body),
+    ];
     assert.match(
       await runStep(plan.steps[1], others),
       /^0 .*POST \S+\/estate\/issues\/5\/comments .*"httpd"/su,
@@ -427,14 +432,14 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       /^0 .*PATCH \S+\/issues\/comments\/1 /su,
     );
 
-    for (changed of [{ event_name: 'issue_comment' }, { ref_protected: 'false' }])
+    for (claimOverrides of [{ event_name: 'issue_comment' }, { ref_protected: 'false' }])
       assert.match(await runStep(apply.steps[1]), /^4 .*does not match the rule "github-estate-apply"/su);
-    changed = {};
+    claimOverrides = {};
     assert.match(await runStep(apply.steps[1]), /^0 /u);
-    assert.equal((await received('web-1')).nginx?.user, 'httpd');
+    assert.equal((await fetchPillar('web-1')).nginx?.user, 'httpd');
     const last = apply.steps.at(-1);
     assert.deepEqual([last.if, last], ['always()', plan.steps.at(-1)]);
-    await assertSignsOut(last.run, variablesOf(last));
+    await assertSignsOut(last.run, buildVariables(last));
 
     const fork = { GITHUB_ACTIONS: 'true', XDG_CONFIG_HOME: path.join(cli.dir, 'fork') };
     assert.match(await runJob(`exec < /dev/null\n${plan.steps[1].run}`, fork), /^2 .*id-token: write/su);
@@ -444,19 +449,20 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
   test('a schema in a file refuses plans, overrides and imports that newly break it', async () => {
     const schema = '{properties: {workers: {maximum: 2}, password: {const: x}}, required: [password]}';
     edit(WEB, /$/u, `schemas:\n  nginx: {required: true, schema: ${schema}}   # by the cores\n`);
-    const misfit = /nginx:workers must be <= \d+, by the schema in collection web, for (\d) minions? \(m1\//u;
-    assert.equal(misfit.exec(await run('plan estate --format markdown', 7))?.[1], '2');
+    const violationPattern =
+      /nginx:workers must be <= \d+, by the schema in collection web, for (\d) minions? \(m1\//u;
+    assert.equal(violationPattern.exec(await run('plan estate --format markdown', 7))?.[1], '2');
     edit(WEB, 'maximum: 2', 'maximum: 32');
     commit('Limit the workers');
     assert.match(await run('apply estate'), /\+ collection web +schemas:nginx/u);
 
     const override = 'pillar create nginx --minion web-1 --master m1 --as yaml --force';
-    assert.equal(misfit.exec(await run(override, 7, { stdin: 'workers: 64' }))?.[1], '1');
+    assert.equal(violationPattern.exec(await run(override, 7, { stdin: 'workers: 64' }))?.[1], '1');
     const stdin =
       '{kind: pillar, tgt_type: minion, master: m1, minion_id: web-1, name: nginx, value: {workers: 64}}';
     assert.match(await run('import - --dry-run', 7, { stdin }), /nginx:workers must be/u);
-    assert.match(await run('import - --yes', 7, { stdin }), misfit);
-    assert.equal((await received('web-1')).nginx?.workers, 4);
+    assert.match(await run('import - --yes', 7, { stdin }), violationPattern);
+    assert.equal((await fetchPillar('web-1')).nginx?.workers, 4);
   });
 
   test('a manually set schema counts as drift and is exported, and a hostile one is refused', async () => {
@@ -473,13 +479,13 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
       /the schema of nginx in collection web was changed by .*More cores/u,
     );
     await run('pull estate');
-    assert.match(textOf(WEB), /maximum: 64.*# by the cores/su);
+    assert.match(readText(WEB), /maximum: 64.*# by the cores/su);
     commit('Take the schema over');
     await run('apply estate');
 
     const exported = (await run('export --secrets omit'))
       .split('---\n')
-      .filter((one) => one.startsWith('kind: schema'));
+      .filter((document) => document.startsWith('kind: schema'));
     await run('schema delete nginx --collection web --yes');
     assert.match(await run('import - --yes', 0, { stdin: exported.join() }), /schemas: 1 new/u);
   });
@@ -502,16 +508,16 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     run,
     git,
     commit,
-    textOf,
+    textOf: readText,
     save,
     edit,
     undo,
-    received,
+    received: fetchPillar,
     tokenFile: (folder) => path.join(cli.dir, folder, 'token'),
     async runApplyJob(script) {
       const [login] = readRecipe('gitlab-ci.yml').apply.script as string[];
       return await runJob(`${login}\n${script}`, {
-        ID_TOKEN: await platform.sign({ sub: 'job', ...MAIN_BRANCH }),
+        ID_TOKEN: await platform.sign({ sub: 'job', ...MAIN_BRANCH_CLAIMS }),
       });
     },
   });
@@ -521,15 +527,15 @@ export function testFiles(envOf: () => Promise<Record<string, string>>): void {
     assert.match(await run('plan estate', 5), /scopes were assigned after the last pull/u);
     await run('pull estate');
     assert.deepEqual(globSync('estate/*/**/*.yaml', { cwd: cli.dir }), [WEB]);
-    assert.equal(textOf('estate/base.yaml'), 'pillars: {}\n');
+    assert.equal(readText('estate/base.yaml'), 'pillars: {}\n');
     assert.match(await run('render estate --out pillar --minion web-1', 2), /owns only part of the estate/u);
     commit('Keep only web');
     for (const [file, text] of [
       ['estate/base.yaml', 'pillars: {motd: mine}'],
       ['estate/collections/mine.yaml', 'pillars: {}'],
       ['estate/minions/m1/db-1.yaml', 'collections: [web]'],
-      [WEB, `parent: CON\n${textOf(WEB)}`],
-      [WEB, `rule: {field: master, op: exists}\n${textOf(WEB)}`],
+      [WEB, `parent: CON\n${readText(WEB)}`],
+      [WEB, `rule: {field: master, op: exists}\n${readText(WEB)}`],
     ] as const) {
       save(file, text);
       assert.match(await run('plan estate', 2), /does not belong|owns the whole estate/u);

@@ -30,7 +30,7 @@ const VALUES = read(String.raw`pillars:
   nested: [[[1], []], {}, {a: [{b: 1, c: {}}]}]
 `);
 
-const BY_HAND = `# The defaults
+const HANDWRITTEN = `# The defaults
 ---
 pillars:
     defaults: &defaults {user: 'www', mode: 0644, since: 2024-01-01, debug: no}
@@ -54,7 +54,7 @@ pillars:
     other: {<<: [*defaults], more: 1}
 `;
 
-async function formatters() {
+async function loadFormatters() {
   const yamlfmt = await buildGo(
     path.join(import.meta.dirname, 'yamlfmt'),
     'github.com/google/yamlfmt/cmd/yamlfmt',
@@ -76,7 +76,7 @@ test('prettier, yamlfmt and git accept new and updated files unchanged', { skip 
   const updated = editOutlineYaml('pillars:\n  fields:\n    a: 1\n  lines:\n    - gone # old\n', VALUES);
   for (const text of [outlineToFileYaml(VALUES), updated]) {
     assert.equal(orderedText(read(text)), orderedText(VALUES));
-    for (const format of await formatters()) assert.equal(format(text), text);
+    for (const format of await loadFormatters()) assert.equal(format(text), text);
     writeFileSync(file, text);
     const git = spawnSync('git', ['diff', '--no-index', '--check', '/dev/null', file], { encoding: 'utf8' });
     assert.deepEqual([git.stdout, git.stderr], ['', '']);
@@ -84,10 +84,12 @@ test('prettier, yamlfmt and git accept new and updated files unchanged', { skip 
 });
 
 test('a formatted file keeps its meaning, and its comments stay with their items', { skip }, async () => {
-  const changed = read(BY_HAND.replace('- a ', '- z\n        - a ').replace(/ *- b .*\n| *80,.*\n/gu, ''));
-  for (const format of await formatters()) {
-    const formatted = format(BY_HAND);
-    assert.equal(orderedText(read(formatted)), orderedText(read(BY_HAND)), formatted);
+  const changed = read(
+    HANDWRITTEN.replace('- a ', '- z\n        - a ').replace(/ *- b .*\n| *80,.*\n/gu, ''),
+  );
+  for (const format of await loadFormatters()) {
+    const formatted = format(HANDWRITTEN);
+    assert.equal(orderedText(read(formatted)), orderedText(read(HANDWRITTEN)), formatted);
     const edited = editOutlineYaml(formatted, changed);
     assert.equal(orderedText(read(edited)), orderedText(changed), edited);
     assert.match(edited, /<<: \*defaults\n.*- z\n *- a # primary\n.*443, # https\n/su);

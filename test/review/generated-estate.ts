@@ -31,22 +31,24 @@ const TEXT = `!text '\${colonnade:host}.\${site:name}'`;
 /** Generates an estate with every kind of record. */
 export function generateEstate(random: Random): GeneratedEstate {
   const pillars = Object.fromEntries(NAMES.map((name) => [name, `{a: 1, b: [x], name: ${name}}`]));
-  const some = () => ({ pillars: { nginx: mappingOf(random, [], 2), ntp: mappingOf(random, [], 2) } });
+  const generateScope = () => ({
+    pillars: { nginx: generateMapping(random, [], 2), ntp: generateMapping(random, [], 2) },
+  });
   return {
     base: {
       pillars: { ...pillars, users: `{a: !ref ntp, b: ${TEXT}}`, [MERGE_OPTIONS]: '{nginx: deep}' },
       hidden: {},
     },
-    dev: some(),
+    dev: generateScope(),
     collections: {
-      c1: some(),
-      c2: { ...some(), parent: 'c1' },
-      c3: { ...some(), rule: ruleOf(random) },
+      c1: generateScope(),
+      c2: { ...generateScope(), parent: 'c1' },
+      c3: { ...generateScope(), rule: generateRule(random) },
     },
     minions: Object.fromEntries(
       MINIONS.map((id, i) => [
         id,
-        i % 2 ? { ...some(), collections: [] } : { pillars: {}, collections: ['c2'] },
+        i % 2 ? { ...generateScope(), collections: [] } : { pillars: {}, collections: ['c2'] },
       ]),
     ),
   };
@@ -62,15 +64,15 @@ export const EDITS: Readonly<Record<string, Edit>> = {
     const targets = name === 'extra' ? NAMES : NAMES.slice(0, NAMES.indexOf(name));
     (name in hidden ? hidden : pillars)[name] =
       name === 'site'
-        ? `{name: ${random.pick(KEYS)}, a: ${memberOf(random, [], 1)}}`
-        : mappingOf(random, targets, 2);
+        ? `{name: ${random.pick(KEYS)}, a: ${generateMember(random, [], 1)}}`
+        : generateMapping(random, targets, 2);
   },
   'set merge options'(estate, random) {
     const options = random.some(NAMES, 4).map((name) => `${name}: ${random.pick(STRATEGIES)}`);
     pickScope(estate, random).pillars[MERGE_OPTIONS] = `{${options.join(', ')}}`;
   },
   'change a rule'({ collections }, random) {
-    random.pick(Object.values(collections)).rule = random.chance(0.7) ? ruleOf(random) : undefined;
+    random.pick(Object.values(collections)).rule = random.chance(0.7) ? generateRule(random) : undefined;
   },
   'change memberships'({ collections, minions }, random) {
     random.pick(Object.values(minions)).collections = random.some(Object.keys(collections), 3);
@@ -79,9 +81,13 @@ export const EDITS: Readonly<Record<string, Edit>> = {
     const [id, moved] = random.pick(Object.entries(collections));
     const parent = random.pick(Object.keys(collections));
     // When a collection moves below its own descendant, its children take its old place.
-    for (let at: string | undefined = parent; at !== undefined; at = collections[at]?.parent) {
-      const above = collections[at];
-      if (above?.parent === id) above.parent = moved.parent;
+    for (
+      let ancestorId: string | undefined = parent;
+      ancestorId !== undefined;
+      ancestorId = collections[ancestorId]?.parent
+    ) {
+      const ancestor = collections[ancestorId];
+      if (ancestor?.parent === id) ancestor.parent = moved.parent;
     }
     moved.parent = parent === id ? undefined : parent;
   },
@@ -92,16 +98,20 @@ export const EDITS: Readonly<Record<string, Edit>> = {
   },
   'create or delete a collection'({ collections, minions }, random) {
     const id = random.pick(COLLECTIONS.slice(1));
-    const found = collections[id];
-    if (found === undefined) {
-      const pillars = { nginx: mappingOf(random, ['ntp'], 2) };
-      collections[id] = { pillars, parent: random.pick(Object.keys(collections)), rule: ruleOf(random) };
+    const existing = collections[id];
+    if (existing === undefined) {
+      const pillars = { nginx: generateMapping(random, ['ntp'], 2) };
+      collections[id] = {
+        pillars,
+        parent: random.pick(Object.keys(collections)),
+        rule: generateRule(random),
+      };
       return;
     }
     delete collections[id];
-    for (const child of Object.values(collections)) if (child.parent === id) child.parent = found.parent;
+    for (const child of Object.values(collections)) if (child.parent === id) child.parent = existing.parent;
     for (const minion of Object.values(minions))
-      minion.collections = minion.collections.filter((one) => one !== id);
+      minion.collections = minion.collections.filter((otherId) => otherId !== id);
   },
   'hide or show a pillar'({ base: { pillars, hidden } }) {
     const [from, to] = 'ntp' in hidden ? [hidden, pillars] : [pillars, hidden];
@@ -112,46 +122,51 @@ export const EDITS: Readonly<Record<string, Edit>> = {
 
 /** Returns each file's path within the folder and its contents. */
 export function filesOf({ base, dev, collections, minions }: GeneratedEstate): [string, string][] {
-  const inFolder = (folder: string, scopes: Readonly<Record<string, Scope>>) =>
-    Object.entries(scopes).map(([id, scope]): [string, string] => [`${folder}/${id}.yaml`, textOf(scope)]);
+  const toFiles = (folder: string, scopes: Readonly<Record<string, Scope>>) =>
+    Object.entries(scopes).map(([id, scope]): [string, string] => [
+      `${folder}/${id}.yaml`,
+      formatScope(scope),
+    ]);
   return [
-    ...inFolder('.', { base }),
-    ...inFolder('envs', { dev }),
-    ...inFolder('collections', collections),
-    ...inFolder(`minions/${MASTER}`, minions),
+    ...toFiles('.', { base }),
+    ...toFiles('envs', { dev }),
+    ...toFiles('collections', collections),
+    ...toFiles(`minions/${MASTER}`, minions),
   ];
 }
 
-function textOf(scope: Scope): string {
-  const write = (field: unknown): string => {
+function formatScope(scope: Scope): string {
+  const formatField = (field: unknown): string => {
     if (typeof field === 'string') return field;
     if (Array.isArray(field)) return `[${field.join(', ')}]`;
-    return `{${membersOf(field as object).join(', ')}}`;
+    return `{${formatMembers(field as object).join(', ')}}`;
   };
-  const membersOf = (fields: object) =>
-    Object.entries(fields).flatMap(([key, field]) => (field === undefined ? [] : `${key}: ${write(field)}`));
-  return `${membersOf(scope).join('\n')}\n`;
+  const formatMembers = (fields: object) =>
+    Object.entries(fields).flatMap(([key, field]) =>
+      field === undefined ? [] : `${key}: ${formatField(field)}`,
+    );
+  return `${formatMembers(scope).join('\n')}\n`;
 }
 
 function pickScope({ base, dev, collections, minions }: GeneratedEstate, random: Random): Scope {
   return random.pick<Scope>([base, base, dev, ...Object.values(collections), ...Object.values(minions)]);
 }
 
-function ruleOf(random: Random): string {
+function generateRule(random: Random): string {
   const glob = () => `{field: minion_id, op: glob, pattern: "${random.pick(PATTERNS)}"}`;
   return random.chance(0.5) ? glob() : `{${random.pick(['all', 'any'])}: [${glob()}, ${glob()}]}`;
 }
 
-function mappingOf(random: Random, targets: readonly string[], depth: number): string {
-  const members = random.some(KEYS, 5).map((key) => `${key}: ${memberOf(random, targets, depth - 1)}`);
+function generateMapping(random: Random, targets: readonly string[], depth: number): string {
+  const members = random.some(KEYS, 5).map((key) => `${key}: ${generateMember(random, targets, depth - 1)}`);
   return `{${members.join(', ')}}`;
 }
 
-function memberOf(random: Random, targets: readonly string[], depth: number): string {
+function generateMember(random: Random, targets: readonly string[], depth: number): string {
   if (targets.length > 0 && random.chance(0.25)) {
     const target = random.pick(targets);
     return random.pick([TEXT, `!ref ${target}`, `!ref ${target}`, `!ref '${target}:a'`]);
   }
-  if (depth > 0 && random.chance(0.4)) return mappingOf(random, targets, depth);
+  if (depth > 0 && random.chance(0.4)) return generateMapping(random, targets, depth);
   return random.chance(0.4) ? `[${random.some(SCALARS, 3).join(', ')}]` : random.pick(SCALARS);
 }

@@ -4,7 +4,7 @@ import type { Cli } from '../../packages/cli/test/support.ts';
 
 /** The tools of the files suite, whose repository `main` owns the whole estate. */
 export type Repository = {
-  run(line: string, code?: number, more?: Parameters<Cli['pipe']>[1]): Promise<string>;
+  run(line: string, code?: number, options?: Parameters<Cli['pipe']>[1]): Promise<string>;
   /** Runs a script as the CI job that may apply, and returns its exit code and output. */
   runApplyJob(script: string): Promise<string>;
   git(...args: string[]): string;
@@ -17,7 +17,7 @@ export type Repository = {
   tokenFile(folder: string): string;
 };
 
-type Received = Record<string, Record<string, unknown> | undefined>;
+type ReceivedPillar = Record<string, Record<string, unknown> | undefined>;
 
 const PAY = 'estate/collections/pay.yaml';
 const BILLING = 'estate/collections/billing.yaml';
@@ -28,22 +28,22 @@ const KEY = 'key-from-the-vendor';
 /** Tests that secrets survive everyday git. Each test continues from the previous one. */
 export function testGitSecrets(repository: Repository): void {
   const { run, git, commit, textOf, save, edit, undo } = repository;
-  const received = async () => (await repository.received('pay-1')) as Received;
+  const fetchPillar = async () => (await repository.received('pay-1')) as ReceivedPillar;
   const asEditor = () => ({ env: { COLONNADE_TOKEN_FILE: repository.tokenFile('dev') } });
   const configure = (text: string) => edit(SETTINGS, /$/u, `${text}\n`);
-  const proposalIn = (said: string) => /Proposal (\w+)/u.exec(said)?.[1];
+  const extractProposalId = (output: string) => /Proposal (\w+)/u.exec(output)?.[1];
   const revert = () => git('revert', '--no-edit', 'HEAD');
   async function applyInCi(code = 0): Promise<string> {
-    const said = await repository.runApplyJob('colonnade apply estate');
-    assert.ok(said.startsWith(`${code} `) && !said.includes(KEY), said);
-    return said;
+    const output = await repository.runApplyJob('colonnade apply estate');
+    assert.ok(output.startsWith(`${code} `) && !output.includes(KEY), output);
+    return output;
   }
-  async function propose(line: string, stdin: string, way = '--propose') {
-    const said = await run(`${line} ${way} --reason 'For a pull request'`, 9, { ...asEditor(), stdin });
+  async function propose(line: string, stdin: string, flag = '--propose') {
+    const output = await run(`${line} ${flag} --reason 'For a pull request'`, 9, { ...asEditor(), stdin });
     return {
-      said,
-      id: proposalIn(said),
-      line: /^\s*(\S+: !sealed \w+)$/mu.exec(said)?.[1] ?? assert.fail(said),
+      said: output,
+      id: extractProposalId(output),
+      line: /^\s*(\S+: !sealed \w+)$/mu.exec(output)?.[1] ?? assert.fail(output),
     };
   }
 
@@ -59,22 +59,29 @@ export function testGitSecrets(repository: Repository): void {
     commit('Add payments');
     await run('apply estate');
 
-    const field = await propose('pillar set shop --collection pay --field token --secret', KEY);
-    const whole = await propose('pillar create vendor --collection pay --secret', `${KEY}-2`, '--for-git');
-    assert.doesNotMatch(whole.said, /colonnade proposal/u);
-    assert.equal(JSON.parse(await run(`proposal get ${whole.id} --json`)).waiting, false);
-    assert.match(await run(`proposal apply ${whole.id}`, 5), /only holds a secret for git/u);
+    const fieldProposal = await propose('pillar set shop --collection pay --field token --secret', KEY);
+    const pillarProposal = await propose(
+      'pillar create vendor --collection pay --secret',
+      `${KEY}-2`,
+      '--for-git',
+    );
+    assert.doesNotMatch(pillarProposal.said, /colonnade proposal/u);
+    assert.equal(JSON.parse(await run(`proposal get ${pillarProposal.id} --json`)).waiting, false);
+    assert.match(await run(`proposal apply ${pillarProposal.id}`, 5), /only holds a secret for git/u);
     const plain = 'pillar create plain --collection pay --value 1 --for-git --reason No';
     assert.match(await run(plain, 7), /not a new secret/u);
-    edit(PAY, /$/u, `    ${field.line}\n  ${whole.line}\n`);
+    edit(PAY, /$/u, `    ${fieldProposal.line}\n  ${pillarProposal.line}\n`);
     commit('Add the keys');
     assert.match(
       await applyInCi(),
-      new RegExp(`shop:token in collection pay gets the secret that dev proposed in ${field.id}`, 'u'),
+      new RegExp(
+        `shop:token in collection pay gets the secret that dev proposed in ${fieldProposal.id}`,
+        'u',
+      ),
     );
-    const was = await received();
-    assert.deepEqual([was.shop?.token, was.vendor], [KEY, `${KEY}-2`]);
-    assert.match(await run(`proposal get ${whole.id}`), /state +closed.*outcome +secret used/su);
+    const previous = await fetchPillar();
+    assert.deepEqual([previous.shop?.token, previous.vendor], [KEY, `${KEY}-2`]);
+    assert.match(await run(`proposal get ${pillarProposal.id}`), /state +closed.*outcome +secret used/su);
     assert.match(await run('history vendor --collection pay'), /with secrets from dev/u);
 
     git('rm', '--quiet', PAY, MINION);
@@ -84,14 +91,14 @@ export function testGitSecrets(repository: Repository): void {
       await run('apply estate --format markdown'),
       /> \*\*Warning: this plan removes stored secrets\.\*\*.*Secrets that are removed.*- shop:token in collection pay\n/su,
     );
-    assert.equal((await received()).shop, undefined);
+    assert.equal((await fetchPillar()).shop, undefined);
     revert();
     assert.match(await applyInCi(), /shop:login in collection pay is restored from the history/u);
-    assert.deepEqual(await received(), was);
+    assert.deepEqual(await fetchPillar(), previous);
   });
 
   test('a collection and its secrets are renamed in the files, and only a person can finish the move', async () => {
-    const was = await received();
+    const previous = await fetchPillar();
     await run('pull estate');
     assert.match(textOf(PAY), /token: !secret *\n +vendor: !secret *\n/u);
     git('mv', PAY, BILLING);
@@ -105,19 +112,19 @@ export function testGitSecrets(repository: Repository): void {
       `max_deletions: 0\nmoved:\n  - ${entry}\n  - {from: "collection pay shop:token", to: "collection billing shop:api_key"}`,
     );
     commit('Rename payments');
-    const said = await applyInCi(9);
-    assert.match(said, /Someone with secret:reveal runs: colonnade proposal apply/u);
-    const id = proposalIn(said);
+    const output = await applyInCi(9);
+    assert.match(output, /Someone with secret:reveal runs: colonnade proposal apply/u);
+    const id = extractProposalId(output);
     assert.match(await repository.runApplyJob(`colonnade proposal apply ${id}`), /^4 .*secret:reveal/su);
     assert.match(
       await run(`proposal get ${id}`),
       /vendor in collection pay moves to vendor in collection billing.*pay is renamed to billing/su,
     );
-    assert.deepEqual(await received(), was);
+    assert.deepEqual(await fetchPillar(), previous);
     await run(`proposal apply ${id} --yes`);
     assert.match(await run(`proposal get ${id}`), /vendor in collection pay moves to/u);
-    const { token, ...others } = was.shop ?? {};
-    assert.deepEqual(await received(), { ...was, shop: { ...others, api_key: token } });
+    const { token, ...others } = previous.shop ?? {};
+    assert.deepEqual(await fetchPillar(), { ...previous, shop: { ...others, api_key: token } });
     edit(SETTINGS, 'max_deletions: 0\n', '');
     commit('Allow deletions again');
     assert.match(await run('apply estate'), /No changes/u);
@@ -150,18 +157,18 @@ export function testGitSecrets(repository: Repository): void {
   });
 
   test('a supplier cannot approve their secret, and a revert says how to get the old one back', async () => {
-    const was = await received();
+    const previous = await fetchPillar();
     await run('token create second --role editor --save second');
     const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
     const key = await propose('pillar replace vendor --collection billing', `${KEY}-bad`);
     await run('protection set keys --collection billing --approver dev --approver second');
     async function review(): Promise<string> {
-      const id = proposalIn(await run('apply estate', 9));
+      const id = extractProposalId(await run('apply estate', 9));
       return await run(`proposal approve ${id} --apply --yes`, 0, asSecond);
     }
     edit(BILLING, /vendor: !secret */u, key.line);
     commit('Replace the vendor key');
-    const id = proposalIn(await run('apply estate', 9));
+    const id = extractProposalId(await run('apply estate', 9));
     assert.match(
       await run(`proposal get ${id}`),
       /the secret that dev proposed.*dev supplied a secret.*\(from second\)/su,
@@ -171,7 +178,7 @@ export function testGitSecrets(repository: Repository): void {
       /^colonnade: you supplied one of its secrets/u,
     );
     await review();
-    assert.equal((await received()).vendor, `${KEY}-bad`);
+    assert.equal((await fetchPillar()).vendor, `${KEY}-bad`);
     assert.match(await run('history vendor --collection billing'), /a secret from dev .*approved by second/u);
     assert.doesNotMatch(await run('plan estate'), /keeps the newer secret/u);
 
@@ -184,20 +191,20 @@ export function testGitSecrets(repository: Repository): void {
     edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
     configure('drop_generated: ["shop:login"]');
     commit('Bring back the key, and drop the login');
-    const restoring = proposalIn(await run('apply estate', 9));
+    const restoring = extractProposalId(await run('apply estate', 9));
     assert.match(await run(`proposal approve ${restoring} --yes`, 4, asEditor()), /you supplied/u);
     const removal = await review();
     assert.match(await run(`proposal get ${restoring}`), /vendor .* is restored .* supplied by dev/u);
     assert.match(await run('history vendor --collection billing'), /with a restored secret from dev/u);
     assert.match(removal, /Secrets that are removed\n +- shop:login .*Warning: this plan removes/su);
     assert.doesNotMatch(removal, /shop in collection billing: colonnade pillar reveal/u);
-    assert.equal((await received()).vendor, was.vendor);
+    assert.equal((await fetchPillar()).vendor, previous.vendor);
 
     revert();
     const restored = await review();
     assert.match(restored, /shop:login in collection billing is restored from the history/u);
     assert.doesNotMatch(restored, /new generated values/u);
-    assert.deepEqual(await received(), was);
+    assert.deepEqual(await fetchPillar(), previous);
     await run("protection delete keys --yes --emergency --reason 'The test is over'");
     const current = /confirm the newer one, write "(!sealed \w+)"/u.exec(await run('plan estate'))?.[1];
     edit(BILLING, /vendor: !secret */u, `vendor: ${current}`);
@@ -206,9 +213,9 @@ export function testGitSecrets(repository: Repository): void {
   });
 
   test('exposure traces a secret that CI stored to the person who proposed it', async () => {
-    const listed = await run('exposure --user dev');
-    assert.match(listed, /shop.*api_key/u);
-    assert.match(listed, /vendor/u);
+    const exposure = await run('exposure --user dev');
+    assert.match(exposure, /shop.*api_key/u);
+    assert.match(exposure, /vendor/u);
   });
 
   test('a proposed secret fits only its own field, and replacing it by hand is drift', async () => {
@@ -221,7 +228,7 @@ export function testGitSecrets(repository: Repository): void {
     await run('render estate --out rendered --minion pay-1 --master m1');
     assert.match(textOf('rendered/minions/pay-1.sls'), /api_key/u);
     assert.doesNotMatch(await applyInCi(), /Warning/u);
-    assert.equal((await received()).shop?.api_key, `${KEY}-3`);
+    assert.equal((await fetchPillar()).shop?.api_key, `${KEY}-3`);
     await run('plan estate --check');
     await run('pillar replace shop --collection billing --field api_key', 0, { ...asEditor(), stdin: KEY });
     assert.match(await run('plan estate', 5), /drift: .*shop:api_key: the secret was replaced by dev/u);
@@ -236,7 +243,7 @@ export function testGitSecrets(repository: Repository): void {
   test('files do not bring back secrets that were deleted by hand', async () => {
     const stdin = '{word: !secret leaked, made: !generate password}';
     await run('pillar create leak --collection billing --as yaml', 0, { stdin });
-    const { leak } = await received();
+    const { leak } = await fetchPillar();
     await run('pull estate');
     commit('Take over two secrets');
     await run('apply estate');
@@ -249,7 +256,7 @@ export function testGitSecrets(repository: Repository): void {
     edit(BILLING, 'word: !secret ', 'made: !generate password');
     commit('Generate a password again');
     assert.match(await applyInCi(), /leak:made in collection billing gets a new value/u);
-    assert.notEqual((await received()).leak?.made, leak?.made);
+    assert.notEqual((await fetchPillar()).leak?.made, leak?.made);
   });
 
   test('files cannot take the secret of a closed proposal', async () => {
@@ -261,7 +268,7 @@ export function testGitSecrets(repository: Repository): void {
   });
 
   test('a revert restores removed fields, unless they are listed as dropped or were purged', async () => {
-    const was = await received();
+    const previous = await fetchPillar();
     edit(BILLING, /api_key: !secret */u, 'other: 1');
     edit(BILLING, /login: !generate.*(?:\n {6}.*)*/u, 'login: false');
     configure('drop_generated: ["shop:login"]');
@@ -275,7 +282,7 @@ export function testGitSecrets(repository: Repository): void {
     assert.match(await run('plan estate'), /shop:login in collection billing gets a new value/u);
     undo();
     await applyInCi();
-    assert.deepEqual(await received(), was);
+    assert.deepEqual(await fetchPillar(), previous);
 
     await run('pillar create old --collection billing --as yaml', 0, { stdin: '{word: !secret gone}' });
     await run('pillar purge old --collection billing --yes');
@@ -287,8 +294,8 @@ export function testGitSecrets(repository: Repository): void {
   });
 
   test('a person moves fields and pillars at once, and a protection still holds the move', async () => {
-    const was = await received();
-    const { api_key, login, ...others } = was.shop ?? {};
+    const previous = await fetchPillar();
+    const { api_key, login, ...others } = previous.shop ?? {};
     edit(BILLING, / +api_key: !secret *\n/u, '');
     edit(BILLING, / +login: !generate.*(?:\n {6}.*)*\n/u, '');
     edit(
@@ -304,8 +311,8 @@ export function testGitSecrets(repository: Repository): void {
     edit(SETTINGS, /^moved:\n(?: +- .*\n)+/mu, `moved: [${entries.join(', ')}]\n`);
     commit('Split the shop');
     assert.doesNotMatch(await run('apply estate'), /Warning/u);
-    const { shop, app, supplier } = await received();
-    assert.deepEqual([shop, app?.key, app?.login, supplier], [others, api_key, login, was.vendor]);
+    const { shop, app, supplier } = await fetchPillar();
+    assert.deepEqual([shop, app?.key, app?.login, supplier], [others, api_key, login, previous.vendor]);
     assert.equal(typeof app?.fresh, 'string');
     assert.match(await run('exposure --user dev'), /app +key +wrote/u);
 
@@ -320,20 +327,20 @@ export function testGitSecrets(repository: Repository): void {
     commit('Rename the key');
     assert.match(await repository.runApplyJob('colonnade plan estate'), /billing needs 2 approvals\./u);
     assert.match(await run('plan estate', 0, asEditor()), /billing needs 1 approval\./u);
-    const id = proposalIn(await run('apply estate', 9, asEditor()));
+    const id = extractProposalId(await run('apply estate', 9, asEditor()));
     assert.match(await run(`proposal apply ${id}`, 5), /needs 1 approval/u);
     const asLead = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('lead') } };
     await run(`proposal approve ${id} --apply --yes`, 0, asLead);
-    assert.equal((await received()).app?.secret_key, api_key);
+    assert.equal((await fetchPillar()).app?.secret_key, api_key);
     await run("protection delete billing --yes --emergency --reason 'The test is over'");
   });
 
   test('a protected collection is renamed by widening its protection for a while', async () => {
     const asSecond = { env: { COLONNADE_TOKEN_FILE: repository.tokenFile('second') } };
-    const approve = (said: string) =>
-      run(`proposal approve ${proposalIn(said)} --apply --yes --reason Fine`, 0, asSecond);
-    const protect = async (what: string) =>
-      approve(await run(`protection set live ${what} --approver second --propose --reason Rename`, 9));
+    const approve = (output: string) =>
+      run(`proposal approve ${extractProposalId(output)} --apply --yes --reason Fine`, 0, asSecond);
+    const protect = async (scopeFlag: string) =>
+      approve(await run(`protection set live ${scopeFlag} --approver second --propose --reason Rename`, 9));
     save('estate/collections/old.yaml', 'pillars:\n  port: 1\n');
     commit('Add a collection');
     await run('apply estate');
@@ -347,7 +354,10 @@ export function testGitSecrets(repository: Repository): void {
     await protect('--collection new');
     const proposed = await run('pillar set port --collection new --value 2 --propose --reason Port', 9);
     assert.match(await approve(proposed), /the repository main owns port, so applying this causes drift/u);
-    assert.match(await run(`proposal get ${proposalIn(proposed)}`), /approved +by second, at \S+: Fine/u);
+    assert.match(
+      await run(`proposal get ${extractProposalId(proposed)}`),
+      /approved +by second, at \S+: Fine/u,
+    );
     await run("protection delete live --yes --emergency --reason 'The test is over'");
   });
 

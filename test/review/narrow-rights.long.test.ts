@@ -18,55 +18,55 @@ before(async () => {
   write = writeEstate(world.api);
   east = world.bridge(await world.addMaster('east'));
   west = world.bridge(await world.addMaster('west'));
-  await ok('PUT /review', { enabled: true });
+  await callOk('PUT /review', { enabled: true });
   await addUser('lead', { roles: ['viewer'] });
 });
 after(() => world[Symbol.asyncDispose]());
 
-const ANY = { 'if-match': '*' };
-const NEW = { 'if-none-match': '*' };
+const ANY_VERSION = { 'if-match': '*' };
+const IF_ABSENT = { 'if-none-match': '*' };
 
-async function ask(client: ApiClient, route: string, body?: object, headers = {}): Promise<Row> {
+async function callApi(client: ApiClient, route: string, body?: object, headers = {}): Promise<Row> {
   const [method = '', url = ''] = route.split(' ');
-  const answer = await sendPlain(client, method, url, body, { 'colonnade-reason': 'Testing', ...headers });
-  return { ...plain(answer), status: answer.status };
+  const response = await sendPlain(client, method, url, body, { 'colonnade-reason': 'Testing', ...headers });
+  return { ...plain(response), status: response.status };
 }
 
-async function ok(route: string, body?: object, headers = {}, client = world.api): Promise<Row> {
-  const answer = await ask(client, route, body, headers);
-  assert.ok(Number(answer.status) < 300, JSON.stringify(answer));
-  return answer;
+async function callOk(route: string, body?: object, headers = {}, client = world.api): Promise<Row> {
+  const response = await callApi(client, route, body, headers);
+  assert.ok(Number(response.status) < 300, JSON.stringify(response));
+  return response;
 }
 
-async function addUser(sub: string, rights: object, maker = world.api) {
-  const { id, token } = await ok('POST /tokens', { sub, ...rights }, {}, maker);
+async function addUser(sub: string, permissions: object, creator = world.api) {
+  const { id, token } = await callOk('POST /tokens', { sub, ...permissions }, {}, creator);
   return Object.assign(createApiClient(world.stack.api.url, String(token)), { id });
 }
 
-const inCollection = (id: string) => ({ tgt_type: 'collection', collection_id: id });
+const collectionTarget = (id: string) => ({ tgt_type: 'collection', collection_id: id });
 const addSecret = (collection: string, name: string) =>
-  ok('POST /pillars', { ...inCollection(collection), name, value: 'hunter2', is_secret: true });
+  callOk('POST /pillars', { ...collectionTarget(collection), name, value: 'hunter2', is_secret: true });
 
 describe('exposure', () => {
-  async function exposure(query: string): Promise<string[]> {
+  async function listExposure(query: string): Promise<string[]> {
     const rows = new Set<string>();
     let cursor: unknown = '';
     while (cursor !== null) {
-      const page = await ok(`GET /exposure?${query}${cursor && `&cursor=${cursor}`}`);
+      const page = await callOk(`GET /exposure?${query}${cursor && `&cursor=${cursor}`}`);
       for (const { name, why, proposal } of page.items as Row[])
         rows.add(`${name} ${why}${proposal ? ' (proposed)' : ''}`);
       cursor = page.next_cursor;
     }
     return [...rows].sort();
   }
-  const lists = (query: string, row: string) =>
-    waitFor(`${row} for ${query}`, async () => (await exposure(query)).includes(row));
+  const waitForExposure = (query: string, row: string) =>
+    waitFor(`${row} for ${query}`, async () => (await listExposure(query)).includes(row));
 
   test('warns about a name that no record has', async () => {
-    const answer = await ask(world.api, 'GET /exposure?user=Lead');
-    assert.deepEqual([answer.items, answer.next_cursor], [[], null]);
-    assert.match(String(answer.limits), /Warning: no token, .* names the user Lead.* lead/u);
-    assert.deepEqual(await exposure('user=lead'), []);
+    const response = await callApi(world.api, 'GET /exposure?user=Lead');
+    assert.deepEqual([response.items, response.next_cursor], [[], null]);
+    assert.match(String(response.limits), /Warning: no token, .* names the user Lead.* lead/u);
+    assert.deepEqual(await listExposure('user=lead'), []);
   });
 
   test('follows the tokens that a user created, even after they are deleted', async () => {
@@ -74,43 +74,43 @@ describe('exposure', () => {
     const { pid } = await addSecret('vault', 'root_key');
     const middle = await addUser('middle', { roles: ['admin'] }, await addUser('boss', { roles: ['admin'] }));
     const reader = await addUser('reader', { roles: ['secret-reader'] }, middle);
-    await ok(`POST /pillars/${pid}/reveal`, undefined, {}, reader);
-    await lists('user=boss', 'root_key revealed');
-    for (const { id } of [reader, middle]) await ok(`DELETE /tokens/${id}`);
-    assert.deepEqual(await exposure('user=boss'), ['root_key revealed']);
-    assert.deepEqual(await exposure('user=lead'), []);
+    await callOk(`POST /pillars/${pid}/reveal`, undefined, {}, reader);
+    await waitForExposure('user=boss', 'root_key revealed');
+    for (const { id } of [reader, middle]) await callOk(`DELETE /tokens/${id}`);
+    assert.deepEqual(await listExposure('user=boss'), ['root_key revealed']);
+    assert.deepEqual(await listExposure('user=lead'), []);
   });
 
   test('lists a proposed secret for its author and for whoever revealed it, before and after it is applied', async () => {
     const author = await addUser('author', { roles: ['editor'] });
     const reviewer = await addUser('reviewer', { roles: ['secret-reader'] });
-    const secret = { ...inCollection('vault'), name: 'offered', value: 'hunter2', is_secret: true };
-    const { id } = await ok('POST /pillars?propose=true', secret, {}, author);
-    assert.deepEqual(await exposure('user=author'), ['offered wrote (proposed)']);
-    const [{ pid } = {}] = (await ok('GET /exposure?user=author')).items as Row[];
-    await ok(`POST /pillars/${pid}/reveal?proposal=${id}`, undefined, {}, reviewer);
-    await lists('user=reviewer', 'offered revealed (proposed)');
-    await ok(`POST /proposals/${id}/apply`, {}, {}, author);
-    assert.deepEqual(await exposure('user=reviewer'), ['offered revealed']);
-    assert.deepEqual(await exposure('user=author'), ['offered wrote']);
+    const secret = { ...collectionTarget('vault'), name: 'offered', value: 'hunter2', is_secret: true };
+    const { id } = await callOk('POST /pillars?propose=true', secret, {}, author);
+    assert.deepEqual(await listExposure('user=author'), ['offered wrote (proposed)']);
+    const [{ pid } = {}] = (await callOk('GET /exposure?user=author')).items as Row[];
+    await callOk(`POST /pillars/${pid}/reveal?proposal=${id}`, undefined, {}, reviewer);
+    await waitForExposure('user=reviewer', 'offered revealed (proposed)');
+    await callOk(`POST /proposals/${id}/apply`, {}, {}, author);
+    assert.deepEqual(await listExposure('user=reviewer'), ['offered revealed']);
+    assert.deepEqual(await listExposure('user=author'), ['offered wrote']);
   });
 
   test('lists nothing for a proposal to unseal, because it holds no plaintext', async () => {
     const { pid } = await addSecret('vault', 'stays');
     const opener = await addUser('opener', { roles: ['editor', 'secret-reader'] });
-    await ok(`POST /pillars/${pid}/unseal?propose=true`, undefined, ANY, opener);
+    await callOk(`POST /pillars/${pid}/unseal?propose=true`, undefined, ANY_VERSION, opener);
     await waitFor('the audit record', async () => {
-      const { items } = await ok('GET /audit?resource=pillars/unseal');
+      const { items } = await callOk('GET /audit?resource=pillars/unseal');
       return (items as Row[]).length > 0;
     });
-    assert.deepEqual(await exposure('user=lead'), []);
+    assert.deepEqual(await listExposure('user=lead'), []);
   });
 
   test('lists a field for everyone while a proposal shows its plain value', async () => {
     const outline = { key: { '!secret': 'hunter2' } };
-    const { pid } = await ok('POST /pillars', { ...inCollection('vault'), name: 'field', outline });
-    await ok(`PUT /pillars/${pid}/outline?propose=true`, { outline: { key: 'hunter2' } }, ANY);
-    assert.deepEqual(await exposure('user=lead'), ['field was-plain']);
+    const { pid } = await callOk('POST /pillars', { ...collectionTarget('vault'), name: 'field', outline });
+    await callOk(`PUT /pillars/${pid}/outline?propose=true`, { outline: { key: 'hunter2' } }, ANY_VERSION);
+    assert.deepEqual(await listExposure('user=lead'), ['field was-plain']);
   });
 
   test('follows a minion through renames and moves, in both directions', async () => {
@@ -119,21 +119,21 @@ describe('exposure', () => {
       await addSecret(id, `${id}_key`);
     }
     await write.minion('east', 'first', ['early']);
-    await ok('PUT /masters/east/minions/first', { collections: [] }, ANY);
-    await ok('POST /masters/east/minions/first/move', { id: 'second' }, ANY);
-    await ok('POST /masters/east/minions/second/move', { master: 'west' }, ANY);
-    await ok('PUT /masters/west/minions/second', { collections: ['late'] }, ANY);
+    await callOk('PUT /masters/east/minions/first', { collections: [] }, ANY_VERSION);
+    await callOk('POST /masters/east/minions/first/move', { id: 'second' }, ANY_VERSION);
+    await callOk('POST /masters/east/minions/second/move', { master: 'west' }, ANY_VERSION);
+    await callOk('PUT /masters/west/minions/second', { collections: ['late'] }, ANY_VERSION);
     for (const query of ['master=west&minion_id=second', 'master=east&minion_id=first'])
-      assert.deepEqual(await exposure(query), ['early_key former-scope', 'late_key scope']);
-    const { limits } = await ok('GET /exposure?master=west&minion_id=second');
+      assert.deepEqual(await listExposure(query), ['early_key former-scope', 'late_key scope']);
+    const { limits } = await callOk('GET /exposure?master=west&minion_id=second');
     assert.match(String(limits), /east\/second, east\/first/u);
   });
 
   test('includes the environments that a minion requested under PILLARENV_POLICY=trust', async () => {
     await write.minion('east', 'bare', []);
-    assert.deepEqual(await exposure('master=east&minion_id=bare'), []);
+    assert.deepEqual(await listExposure('master=east&minion_id=bare'), []);
     assert.ok('pillar' in (await east.ask({ minionId: 'bare', pillarenv: 'collection:early' })));
-    await lists('master=east&minion_id=bare', 'early_key former-scope');
+    await waitForExposure('master=east&minion_id=bare', 'early_key former-scope');
   });
 });
 
@@ -142,38 +142,46 @@ test('a refusal tells a scoped editor nothing about minions or pillars outside t
   await write.minion('east', 'outsider', ['team']);
   await write.pillar({ tgt_type: 'root' }, 'backup', { hour: 3 });
   const editor = await addUser('team', { scoped_roles: [{ role: 'editor', collections: ['team'] }] });
-  const probe = { ...inCollection('team'), name: 'probe', outline: { '!ref': 'backup:hour:minute' } };
-  const refusal = await ask(editor, 'POST /pillars', probe);
+  const probe = { ...collectionTarget('team'), name: 'probe', outline: { '!ref': 'backup:hour:minute' } };
+  const refusal = await callApi(editor, 'POST /pillars', probe);
   assert.equal(refusal.status, 409);
   assert.match(String(refusal.detail), /would break references: probe/u);
   assert.doesNotMatch(JSON.stringify(refusal), /outsider|hour/u);
-  assert.match(String((await ask(world.api, 'POST /pillars', probe)).detail), /east\/outsider/u);
+  assert.match(String((await callApi(world.api, 'POST /pillars', probe)).detail), /east\/outsider/u);
 
-  await ok('PUT /schemas/root%3Aport', { schema: { type: 'integer' } }, NEW);
-  const misfit = await ask(editor, 'POST /pillars', { ...inCollection('team'), name: 'port', value: 'x' });
-  assert.match(String(misfit.detail), /port must be integer/u);
-  assert.doesNotMatch(JSON.stringify(misfit), /outsider/u);
+  await callOk('PUT /schemas/root%3Aport', { schema: { type: 'integer' } }, IF_ABSENT);
+  const violationResponse = await callApi(editor, 'POST /pillars', {
+    ...collectionTarget('team'),
+    name: 'port',
+    value: 'x',
+  });
+  assert.match(String(violationResponse.detail), /port must be integer/u);
+  assert.doesNotMatch(JSON.stringify(violationResponse), /outsider/u);
 });
 
 describe('under a protection', () => {
   const certificate = (names: string[]) => ({
     '!generate': { type: 'certificate', per: 'minion', ca: 'ca', names },
   });
-  const send = (client: ApiClient, master: string, os: string) =>
-    ask(client, 'POST /inventories', { master, minion_id: 'shop-1.example', os: { name: os } });
+  const sendInventory = (client: ApiClient, master: string, os: string) =>
+    callApi(client, 'POST /inventories', { master, minion_id: 'shop-1.example', os: { name: os } });
   const users = new Map<string, ApiClient>();
   const user = (name: string) => users.get(name) as ApiClient;
 
   before(async () => {
-    await ok('POST /authorities', { name: 'ca', names: ['*.svc.example'] });
+    await callOk('POST /authorities', { name: 'ca', names: ['*.svc.example'] });
     for (const id of ['prod', 'tls', 'bsd', 'lab']) await write.collection(id);
-    await ok('PUT /collections/bsd/rule', { field: 'os.name', op: 'eq', value: 'FreeBSD' }, ANY);
-    await ok('PUT /collections/tls/rule', { field: 'minion_id', op: 'glob', pattern: '*.auto' }, ANY);
+    await callOk('PUT /collections/bsd/rule', { field: 'os.name', op: 'eq', value: 'FreeBSD' }, ANY_VERSION);
+    await callOk(
+      'PUT /collections/tls/rule',
+      { field: 'minion_id', op: 'glob', pattern: '*.auto' },
+      ANY_VERSION,
+    );
     for (const id of ['shop-1.example', 'shop-2.example']) await write.minion('east', id, ['prod', 'tls']);
     const outline = certificate([`\${colonnade:host}.svc.example`, 'all.svc.example']);
-    await ok('POST /pillars', { ...inCollection('tls'), name: 'tls', outline });
-    await ok('PUT /masters/west', { envs: [], on_unknown_minion: 'register' }, ANY);
-    await ok('POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+    await callOk('POST /pillars', { ...collectionTarget('tls'), name: 'tls', outline });
+    await callOk('PUT /masters/west', { envs: [], on_unknown_minion: 'register' }, ANY_VERSION);
+    await callOk('POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
     for (const name of ['tasks', 'inventories', 'deletions'])
       users.set(name, await addUser(name, { roles: ['editor'] }));
   });
@@ -181,54 +189,78 @@ describe('under a protection', () => {
   test("a token for a master's inventories can do nothing else", async () => {
     const sender = await addUser('sender', { inventories_of: 'east' });
     users.set('sender', sender);
-    assert.equal((await send(sender, 'east', 'Debian')).status, 201);
-    assert.equal((await send(sender, 'west', 'Debian')).status, 403);
+    assert.equal((await sendInventory(sender, 'east', 'Debian')).status, 201);
+    assert.equal((await sendInventory(sender, 'west', 'Debian')).status, 403);
     const minion = '/masters/east/minions/shop-1.example';
     for (const route of ['GET /collections', 'GET /proposals', `GET ${minion}/inventory`])
-      assert.equal((await ask(sender, route)).status, 403, route);
+      assert.equal((await callApi(sender, route)).status, 403, route);
     for (const route of [`DELETE ${minion}`, `DELETE ${minion}/inventory`])
-      assert.equal((await ask(sender, route, undefined, ANY)).status, 403, route);
-    const listed = ((await ok('GET /tokens')).items as Row[]).find(({ sub }) => sub === 'sender');
+      assert.equal((await callApi(sender, route, undefined, ANY_VERSION)).status, 403, route);
+    const listed = ((await callOk('GET /tokens')).items as Row[]).find(({ sub }) => sub === 'sender');
     assert.deepEqual([listed?.roles, listed?.inventories_of], [[], 'east']);
-    for (const wrong of [{ inventories_of: 'north' }, { inventories_of: 'east', roles: ['viewer'] }])
-      assert.equal((await ask(world.api, 'POST /tokens', { sub: 'wrong', ...wrong })).status, 422);
+    for (const invalidFields of [{ inventories_of: 'north' }, { inventories_of: 'east', roles: ['viewer'] }])
+      assert.equal(
+        (await callApi(world.api, 'POST /tokens', { sub: 'wrong', ...invalidFields })).status,
+        422,
+      );
   });
 
   test('each kind of trust allows only its own kind of write', async () => {
     const protect = (trusted: string[]) =>
-      ask(world.api, 'PUT /protections/prod', { collection: 'prod', approvers: ['lead'], trusted }, NEW);
+      callApi(
+        world.api,
+        'PUT /protections/prod',
+        { collection: 'prod', approvers: ['lead'], trusted },
+        IF_ABSENT,
+      );
     assert.equal((await protect(['tasks:everything'])).status, 422);
     const kinds = ['tasks', 'inventories', 'deletions'];
-    const { notes } = await protect([...kinds.map((one) => `${one}:${one}`), 'sender:inventories', 'tool']);
+    const { notes } = await protect([
+      ...kinds.map((kind) => `${kind}:${kind}`),
+      'sender:inventories',
+      'tool',
+    ]);
     assert.match(String(notes), /tool is trusted with tasks, inventories and deletions/u);
     const task = { tpl_id: 'deploy', collections: ['prod'], pillars: [{ name: 'release', value: 2 }] };
     const writes: Record<string, (client: ApiClient) => Promise<Row>> = {
-      tasks: (client) => ask(client, 'POST /tasks', task),
-      inventories: (client) => send(client, 'east', 'FreeBSD'),
-      deletions: (client) => ask(client, 'DELETE /masters/east/minions/shop-2.example', undefined, ANY),
+      tasks: (client) => callApi(client, 'POST /tasks', task),
+      inventories: (client) => sendInventory(client, 'east', 'FreeBSD'),
+      deletions: (client) =>
+        callApi(client, 'DELETE /masters/east/minions/shop-2.example', undefined, ANY_VERSION),
     };
     for (const [kind, attempt] of Object.entries(writes)) {
-      for (const other of kinds.filter((one) => one !== kind))
+      for (const other of kinds.filter((candidate) => candidate !== kind))
         assert.match(String((await attempt(user(other))).detail), /held by/u, `${kind} by ${other}`);
       assert.ok(Number((await attempt(user(kind))).status) < 300, kind);
     }
-    assert.equal((await send(user('sender'), 'east', 'Debian')).status, 200);
+    assert.equal((await sendInventory(user('sender'), 'east', 'Debian')).status, 200);
   });
 
   test("no write gives an unprotected minion a protected minion's certificate name", async () => {
-    const isRefused = ({ status, detail }: Row) =>
+    const assertRefused = ({ status, detail }: Row) =>
       assert.deepEqual([status, /shop-1\.svc\.example.*protection prod/iu.test(String(detail))], [409, true]);
     const join = (id: string, collection: string) =>
-      ask(world.api, `PUT /masters/west/minions/${id}`, { collections: [collection] }, NEW);
-    isRefused(await join('shop-1.lab', 'tls'));
-    isRefused(await join('SHOP-1.lab', 'tls'));
+      callApi(world.api, `PUT /masters/west/minions/${id}`, { collections: [collection] }, IF_ABSENT);
+    assertRefused(await join('shop-1.lab', 'tls'));
+    assertRefused(await join('SHOP-1.lab', 'tls'));
     assert.equal((await join('shop-7.lab', 'tls')).status, 201);
-    isRefused(await ask(world.api, 'POST /masters/west/minions/shop-7.lab/move', { id: 'shop-1.lab' }, ANY));
+    assertRefused(
+      await callApi(
+        world.api,
+        'POST /masters/west/minions/shop-7.lab/move',
+        { id: 'shop-1.lab' },
+        ANY_VERSION,
+      ),
+    );
     assert.equal((await join('lab-1', 'lab')).status, 201);
     const shared = { '!generate': { type: 'certificate', ca: 'ca', names: ['shop-1.svc.example'] } };
     for (const outline of [certificate(['shop-1.svc.example']), shared])
-      isRefused(
-        await ask(world.api, 'POST /pillars?force=true', { ...inCollection('lab'), name: 'x', outline }),
+      assertRefused(
+        await callApi(world.api, 'POST /pillars?force=true', {
+          ...collectionTarget('lab'),
+          name: 'x',
+          outline,
+        }),
       );
   });
 

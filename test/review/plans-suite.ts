@@ -29,7 +29,7 @@ import { startSaltCompiler } from './salt-compiler.ts';
 type Store = 'SQLite' | 'MongoDB';
 /** Each minion's pillar with `auto` and in the `dev` environment. */
 type Pillars = ReadonlyMap<string, readonly [auto: ValueObject, dev: ValueObject]>;
-type Sides = { path: string; before?: Value | undefined; after?: Value | undefined };
+type ValueChange = { path: string; before?: Value | undefined; after?: Value | undefined };
 
 /** Each commit starts with a different kind of edit, so that even a small sample covers all kinds. */
 const KINDS = Object.entries(EDITS);
@@ -56,7 +56,7 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
   const sh = await openShell(cli);
   await sh('git init --quiet --initial-branch=main');
   for (const line of ['review enable', 'repository create main --all', 'pull estate --repository main'])
-    await succeed(cli, line);
+    await runOk(cli, line);
   const compileAll = async (): Promise<Pillars> => {
     const pillars = new Map();
     for (const id of [...MINIONS, SPARE])
@@ -66,26 +66,26 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
 
   const random = createRandom(seed);
   let [applied, before] = [undefined as GeneratedEstate | undefined, await compileAll()];
-  const seen = { commits: 0, withEffects: 0, rows: 0, refused: 0 };
-  while (seen.commits < COMMITS) {
+  const stats = { commits: 0, withEffects: 0, rows: 0, refused: 0 };
+  while (stats.commits < COMMITS) {
     const estate = structuredClone(applied) ?? generateEstate(random);
-    const next = KINDS[seen.commits % KINDS.length] as (typeof KINDS)[number];
+    const next = KINDS[stats.commits % KINDS.length] as (typeof KINDS)[number];
     const edits = applied ? [next, ...random.some([...KINDS, ...KINDS.slice(0, 1), next], 4)] : [];
     for (const [, edit] of edits) edit(estate, random);
     writeFolder(path.join(cli.dir, 'estate'), estate);
-    const subject = `Commit ${seen.commits} of seed ${seed}: ${edits.map(([kind]) => kind).join(', ')}`;
+    const subject = `Commit ${stats.commits} of seed ${seed}: ${edits.map(([kind]) => kind).join(', ')}`;
     const { code, stdout, stderr } = await cli.pipe(['plan', 'estate', '--json']);
     assert.ok(code === 0 || code === 7, `${subject}\n${stdout}${stderr}`);
     const { effects, problems, digest } = decodeTree(zPlan.loose(), parseValue(stdout));
     if (problems.length > 0) {
       assert.deepEqual([...new Set(problems.map(({ code }) => code))], ['broken'], `${subject}\n${stdout}`);
-      assert.ok(++seen.refused <= 3 * COMMITS, `every plan is refused: ${stdout}`);
+      assert.ok(++stats.refused <= 3 * COMMITS, `every plan is refused: ${stdout}`);
       continue;
     }
     const git = (...args: string[]) => execFileSync('git', args, { cwd: cli.dir, env: cli.env });
     git('add', '--all', 'estate');
     git('commit', '--quiet', '--allow-empty', '--message', subject);
-    await succeed(cli, `apply estate --confirm ${digest}`);
+    await runOk(cli, `apply estate --confirm ${digest}`);
     const after = await compileAll();
     assert.ok(effects, subject);
     try {
@@ -94,16 +94,16 @@ async function comparePlans(t: TestContext, version: SaltVersion, store: Store):
       throw new Error(`${git('show', '--unified=9')}`, { cause });
     }
     [applied, before] = [estate, after];
-    seen.commits += 1;
-    seen.withEffects += Number(effects.affected > 0);
-    seen.rows += effects.changes.length;
+    stats.commits += 1;
+    stats.withEffects += Number(effects.affected > 0);
+    stats.rows += effects.changes.length;
   }
-  await succeed(cli, 'plan estate --check');
-  t.diagnostic(JSON.stringify(seen));
-  assert.ok(seen.withEffects > COMMITS / 4, 'too few commits reach a minion');
+  await runOk(cli, 'plan estate --check');
+  t.diagnostic(JSON.stringify(stats));
+  assert.ok(stats.withEffects > COMMITS / 4, 'too few commits reach a minion');
 }
 
-async function succeed(cli: Cli, line: string): Promise<void> {
+async function runOk(cli: Cli, line: string): Promise<void> {
   const { code, stdout, stderr } = await cli.pipe(line.split(' '));
   assert.equal(code, 0, `${line}\n${stdout}${stderr}`);
 }
@@ -121,43 +121,48 @@ function checkEffects({ changes, affected, more }: Effects, before: Pillars, aft
   const planned = changes.flatMap((row) =>
     row.minions.map((minion) => {
       const id = minion.slice(`${MASTER}/`.length);
-      return `${id} ${row.env ?? 'auto'} ${lineOf(row).replaceAll(`\${colonnade:host}`, id)}`;
+      return `${id} ${row.env ?? 'auto'} ${formatChange(row).replaceAll(`\${colonnade:host}`, id)}`;
     }),
   );
-  const found = [...before].map(([id, was]) => {
-    const [auto = [], dev = []] = after.get(id)?.map((now, i) => differences(was[i] ?? {}, now)) ?? [];
+  const actual = [...before].map(([id, previous]) => {
+    const [auto = [], dev = []] =
+      after.get(id)?.map((current, i) => listDifferences(previous[i] ?? {}, current)) ?? [];
     // An environment lists only the changes that `auto` does not already show.
     const added = dev.filter((line) => !auto.includes(line));
     return [...auto.map((line) => `${id} auto ${line}`), ...added.map((line) => `${id} dev ${line}`)];
   });
-  assert.deepEqual(planned.sort(), found.flat().sort());
-  assert.deepEqual([affected, more], [found.filter((lines) => lines.length > 0).length, false]);
+  assert.deepEqual(planned.sort(), actual.flat().sort());
+  assert.deepEqual([affected, more], [actual.filter((lines) => lines.length > 0).length, false]);
   for (const { count, minions, env, new_minion } of changes) {
     assert.equal(count, minions.length);
     assert.equal(new_minion, env === undefined && minions.includes(`${MASTER}/${SPARE}`));
   }
 }
 
-function differences(was: ValueObject, now: ValueObject): string[] {
-  const [had, has] = [was, now].map(
+function listDifferences(previous: ValueObject, current: ValueObject): string[] {
+  const [previousCollections, currentCollections] = [previous, current].map(
     ({ colonnade }) => new Set((colonnade as ValueObject).collections as string[]),
   ) as [Set<string>, Set<string>];
   const memberships = [
-    ...Array.from(had.difference(has), (before) => lineOf({ path: COLLECTIONS_KEY, before })),
-    ...Array.from(has.difference(had), (after) => lineOf({ path: COLLECTIONS_KEY, after })),
+    ...Array.from(previousCollections.difference(currentCollections), (before) =>
+      formatChange({ path: COLLECTIONS_KEY, before }),
+    ),
+    ...Array.from(currentCollections.difference(previousCollections), (after) =>
+      formatChange({ path: COLLECTIONS_KEY, after }),
+    ),
   ];
   // The rest of the `colonnade` key describes the response.
-  const names = new Set([was, now].flatMap(Object.keys)).difference(new Set(['colonnade']));
+  const names = new Set([previous, current].flatMap(Object.keys)).difference(new Set(['colonnade']));
   const values = [...names].flatMap((name) => {
-    const [before, after] = [was[name], now[name]];
-    if (before === undefined || after === undefined) return lineOf({ path: name, before, after });
+    const [before, after] = [previous[name], current[name]];
+    if (before === undefined || after === undefined) return formatChange({ path: name, before, after });
     return diffValues(before, after).changes.map((change) =>
-      lineOf({ ...change, path: name + change.path.replaceAll('/', ':') }),
+      formatChange({ ...change, path: name + change.path.replaceAll('/', ':') }),
     );
   });
   return [...memberships, ...values];
 }
 
-function lineOf({ path, before, after }: Sides): string {
+function formatChange({ path, before, after }: ValueChange): string {
   return `${path} ${[before, after].map((side) => (side === undefined ? 'none' : orderedText(side))).join(' -> ')}`;
 }

@@ -3,10 +3,10 @@ import { mongoForTests, skipWithoutMongo, storeEnv } from '../support/mongo.ts';
 import { testProtections } from './protections-suite.ts';
 
 describe('protections and proposals, on MongoDB', { skip: await skipWithoutMongo() }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   testProtections(async () => {
-    const mongo = owned.use(await mongoForTests());
+    const mongo = resources.use(await mongoForTests());
     return storeEnv(mongo, mongo.freshDatabase());
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 });

@@ -16,15 +16,15 @@ import { waitFor } from '../support/wait-for.ts';
 
 const SECRET = 'correct-horse-battery';
 const AUDIENCE = 'https://pillars.example';
-const PROD =
+const PROTECT_PROD =
   'protection set prod --collection prod --approver lead --approver deputy --trust tool --on-call night';
 const USERS = { lead: 'editor', deputy: 'viewer', author: 'editor', night: 'editor', tool: 'editor' };
 
 type Row = Record<string, unknown>;
 
-/** Tests protections and proposals on the store that `envOf` configures. Each test continues from the previous one. */
-export function testProtections(envOf: () => Promise<Record<string, string>>): void {
-  const owned = new AsyncDisposableStack();
+/** Tests protections and proposals on the store that `getStoreEnv` configures. Each test continues from the previous one. */
+export function testProtections(getStoreEnv: () => Promise<Record<string, string>>): void {
+  const resources = new AsyncDisposableStack();
   const tokens = new Map<string, string>();
   let world: TestStack;
   let cli: Cli;
@@ -33,24 +33,24 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   let ntp: string;
 
   before(async () => {
-    platform = owned.use(await startOidcIssuer(AUDIENCE));
+    platform = resources.use(await startOidcIssuer(AUDIENCE));
     const signIn = {
       url: AUDIENCE,
       ci: [{ name: 'estate', claims: { project_id: '42' }, issuer: platform.url, roles: [] }],
     };
     const SIGN_IN_FILE = await privateFile(
-      owned.use(await tempDir('protections')).path,
+      resources.use(await tempDir('protections')).path,
       'sign-in.json',
       JSON.stringify(signIn),
     );
-    world = owned.use(await stackForTests({ env: { ...(await envOf()), SIGN_IN_FILE } }));
-    cli = owned.use(await bundledCli(environmentOf(world)));
+    world = resources.use(await stackForTests({ env: { ...(await getStoreEnv()), SIGN_IN_FILE } }));
+    cli = resources.use(await bundledCli(environmentOf(world)));
     await openShell(cli);
     bridge = world.bridge(await world.addMaster('m1'));
     tokens.set('admin', world.stack.secrets.adminToken);
     for (const [sub, role] of Object.entries(USERS)) await addToken(sub, sub, role);
     await change('admin', 'PUT /masters/m1', { envs: ['live'], on_unknown_minion: 'register' });
-    await ask('admin', 'POST /masters', { id: 'm2', envs: ['dev'] });
+    await callApi('admin', 'POST /masters', { id: 'm2', envs: ['dev'] });
     const write = writeEstate(world.api);
     await write.minion('m2', 'test-1', []);
     for (const [id, parent] of [
@@ -67,64 +67,73 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     await write.minion('m1', 'web-1', ['linux']);
     await write.minion('m1', 'test-1', ['test']);
     ({ pid: ntp } = await write.pillar({ tgt_type: 'root' }, 'ntp', 'old.example'));
-    await run('admin', PROD, 5);
+    await run('admin', PROTECT_PROD, 5);
     await run('admin', 'review enable');
     assert.match(
       await run('admin', 'protection set prod --root --approver laed', 7),
       /no token is named laed/u,
     );
-    assert.match(await run('admin', PROD), /Token \w+ \(created by \S+\) counts as lead/u);
+    assert.match(await run('admin', PROTECT_PROD), /Token \w+ \(created by \S+\) counts as lead/u);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
-  async function ask(user: string, request: string, body?: unknown, more: Record<string, string> = {}) {
+  async function callApi(
+    user: string,
+    request: string,
+    body?: unknown,
+    extraHeaders: Record<string, string> = {},
+  ) {
     const [method = '', url = ''] = request.split(' ');
-    const headers = { authorization: `Bearer ${tokens.get(user)}`, 'colonnade-reason': 'Why', ...more };
-    const answer = await sendPlain(world.api, method, url, body, headers);
-    assert.ok(!JSON.stringify(plain(answer)).includes(SECRET), request);
-    return { ...plain(answer), status: answer.status } as Row & { status: number };
+    const headers = {
+      authorization: `Bearer ${tokens.get(user)}`,
+      'colonnade-reason': 'Why',
+      ...extraHeaders,
+    };
+    const response = await sendPlain(world.api, method, url, body, headers);
+    assert.ok(!JSON.stringify(plain(response)).includes(SECRET), request);
+    return { ...plain(response), status: response.status } as Row & { status: number };
   }
   const change = (user: string, request: string, body?: unknown) =>
-    ask(user, request, body, { 'if-match': '*' });
+    callApi(user, request, body, { 'if-match': '*' });
   const setRule = (id: string, rule: object, query = '') =>
     change('admin', `PUT /collections/${id}/rule${query}`, rule);
   const addPillar = (user: string, target: object, name: string, query = '') =>
-    ask(user, `POST /pillars${query}`, { ...target, name, value: 1 });
-  async function addToken(user: string, sub: string, role: string, maker = 'admin'): Promise<string> {
-    const { id, token } = await ask(maker, 'POST /tokens', { sub, roles: [role] });
+    callApi(user, `POST /pillars${query}`, { ...target, name, value: 1 });
+  async function addToken(user: string, sub: string, role: string, creator = 'admin'): Promise<string> {
+    const { id, token } = await callApi(creator, 'POST /tokens', { sub, roles: [role] });
     tokens.set(user, String(token));
     return String(id);
   }
   async function run(user: string, line: string, code = 0, stdin?: string): Promise<string> {
     const env = { COLONNADE_TOKEN_FILE: await privateFile(cli.dir, `${user}.token`, tokens.get(user) ?? '') };
-    const { code: ended, stdout, stderr } = await cli.pipe(splitWords(line), { env, stdin });
-    assert.equal(ended, code, `${line}\n${stdout}${stderr}`);
+    const { code: exitCode, stdout, stderr } = await cli.pipe(splitWords(line), { env, stdin });
+    assert.equal(exitCode, code, `${line}\n${stdout}${stderr}`);
     assert.ok(!(stdout + stderr).includes(SECRET), line);
     return stdout + stderr;
   }
-  const idIn = (text: string) => /Proposal (\w+) is pending/u.exec(text)?.[1];
-  const planOf = (id: unknown) => ask('lead', `GET /proposals/${id}/effects`);
+  const extractProposalId = (text: string) => /Proposal (\w+) is pending/u.exec(text)?.[1];
+  const fetchPlan = (id: unknown) => callApi('lead', `GET /proposals/${id}/effects`);
   const approve = async (user: string, id: unknown) =>
-    await ask(user, `POST /proposals/${id}/approve`, { digest: (await planOf(id)).digest });
-  const apply = (user: string, id: unknown) => ask(user, `POST /proposals/${id}/apply`);
-  async function pass(id: unknown, approver = 'lead'): Promise<void> {
+    await callApi(user, `POST /proposals/${id}/approve`, { digest: (await fetchPlan(id)).digest });
+  const apply = (user: string, id: unknown) => callApi(user, `POST /proposals/${id}/apply`);
+  async function approveAndApply(id: unknown, approver = 'lead'): Promise<void> {
     assert.equal((await approve(approver, id)).status, 200);
     const applied = await apply(approver, id);
     assert.equal(applied.state, 'applied', JSON.stringify(applied));
   }
-  async function received(minionId: string): Promise<Row> {
+  async function fetchPillar(minionId: string): Promise<Row> {
     const reply = await bridge.ask({ minionId, pillarenv: 'auto' });
     assert.ok(reply.ok, reply.ok ? '' : reply.error.message);
     return toPlain(reply.pillar) as Row;
   }
-  const inCollection = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
-  const ofMinion = (minion_id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id });
+  const collectionTarget = (collection_id: string) => ({ tgt_type: 'collection', collection_id });
+  const minionTarget = (minion_id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id });
   const isHeld = ({ status, field }: Row) => status === 409 && field === 'protection';
 
   test('a protection holds changes that can affect its minions, and nothing else', async () => {
     const register = (id: string, collections: string[]) =>
-      ask('admin', `PUT /masters/m1/minions/${id}`, { collections }, { 'if-none-match': '*' });
-    const master = (envs: string[]) =>
+      callApi('admin', `PUT /masters/m1/minions/${id}`, { collections }, { 'if-none-match': '*' });
+    const setMasterEnvs = (envs: string[]) =>
       change('admin', 'PUT /masters/m1', { envs, on_unknown_minion: 'register' });
     const writes: Record<string, [isHeld: boolean, write: () => Promise<Row>]> = {
       base: [true, () => addPillar('admin', { tgt_type: 'root' }, 'a')],
@@ -136,14 +145,17 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
         false,
         () => addPillar('admin', { tgt_type: 'root', env: 'dev' }, 'a'),
       ],
-      'a schema': [true, () => ask('admin', 'PUT /schemas/root:a', { schema: {} }, { 'if-none-match': '*' })],
-      'the environments of their master': [true, () => master(['dev'])],
-      'a token of their master': [false, () => ask('admin', 'POST /masters/m1/tokens')],
-      'the collection': [true, () => addPillar('admin', inCollection('prod'), 'a')],
-      'one above': [true, () => addPillar('admin', inCollection('all'), 'a')],
-      'one below': [true, () => addPillar('admin', inCollection('web'), 'a')],
-      'one with a protected member': [true, () => addPillar('admin', inCollection('linux'), 'a')],
-      'one beside': [false, () => addPillar('admin', inCollection('test'), 'a')],
+      'a schema': [
+        true,
+        () => callApi('admin', 'PUT /schemas/root:a', { schema: {} }, { 'if-none-match': '*' }),
+      ],
+      'the environments of their master': [true, () => setMasterEnvs(['dev'])],
+      'a token of their master': [false, () => callApi('admin', 'POST /masters/m1/tokens')],
+      'the collection': [true, () => addPillar('admin', collectionTarget('prod'), 'a')],
+      'one above': [true, () => addPillar('admin', collectionTarget('all'), 'a')],
+      'one below': [true, () => addPillar('admin', collectionTarget('web'), 'a')],
+      'one with a protected member': [true, () => addPillar('admin', collectionTarget('linux'), 'a')],
+      'one beside': [false, () => addPillar('admin', collectionTarget('test'), 'a')],
       'its name': [false, () => change('admin', 'PATCH /collections/prod', { name: 'Production' })],
       'a move out of the tree': [true, () => change('admin', 'PATCH /collections/web', { parent_id: null })],
       'a new parent for a member': [
@@ -151,8 +163,8 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
         () => change('admin', 'PATCH /collections/linux', { parent_id: 'test' }),
       ],
       'any rule': [true, () => setRule('test', { field: 'master', op: 'exists' })],
-      'a protected minion': [true, () => addPillar('admin', ofMinion('web-1'), 'a')],
-      'another minion': [false, () => addPillar('admin', ofMinion('test-1'), 'a')],
+      'a protected minion': [true, () => addPillar('admin', minionTarget('web-1'), 'a')],
+      'another minion': [false, () => addPillar('admin', minionTarget('test-1'), 'a')],
       'joining by name': [true, () => register('db-1', ['prod'])],
       'joining by rule': [true, () => register('web-2', [])],
       'a rename into the rule': [
@@ -162,11 +174,11 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       'not joining': [false, () => register('test-2', ['test'])],
       'the protection': [true, () => change('admin', 'DELETE /protections/prod')],
     };
-    for (const [what, [expected, write]] of Object.entries(writes)) {
-      const answer = await write();
+    for (const [label, [expected, write]] of Object.entries(writes)) {
+      const response = await write();
       assert.ok(
-        expected ? isHeld(answer) : Number(answer.status) < 300,
-        `${what}: ${JSON.stringify(answer)}`,
+        expected ? isHeld(response) : Number(response.status) < 300,
+        `${label}: ${JSON.stringify(response)}`,
       );
     }
     const minion = '{kind: minion, master: m1, id: web-4}';
@@ -179,15 +191,18 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   });
 
   test('a minion does not slip into a protected tree when its other memberships make room', async () => {
-    const many = Array.from({ length: LIMITS.collectionsPerMinion }, (_, i) => `c${i}`);
+    const collectionIds = Array.from({ length: LIMITS.collectionsPerMinion }, (_, i) => `c${i}`);
     await run(
       'author',
       'import - --yes',
       0,
-      many.map((id) => `{kind: collection, id: ${id}, name: ${id}}`).join('\n---\n'),
+      collectionIds.map((id) => `{kind: collection, id: ${id}, name: ${id}}`).join('\n---\n'),
     );
     const minion = 'PUT /masters/m1/minions/web-9';
-    assert.equal((await ask('author', minion, { collections: many }, { 'if-none-match': '*' })).status, 201);
+    assert.equal(
+      (await callApi('author', minion, { collections: collectionIds }, { 'if-none-match': '*' })).status,
+      201,
+    );
     assert.ok(isHeld(await change('author', minion, { collections: [] })));
     await run('author', 'import - --yes', 5, '{kind: minion, master: m1, id: web-9, collections: []}');
     assert.equal((await change('author', 'DELETE /masters/m1/minions/web-9')).status, 204);
@@ -195,18 +210,22 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
 
   test('only trusted users can move a protected minion through its inventory, give it tasks, or delete it', async () => {
     const send = (user: string, name: string) =>
-      ask(user, 'POST /inventories', { master: 'm1', minion_id: 'web-1', os: { name } });
+      callApi(user, 'POST /inventories', { master: 'm1', minion_id: 'web-1', os: { name } });
     assert.equal((await send('author', 'Debian')).status, 201);
     assert.ok(isHeld(await send('author', 'FreeBSD')));
     assert.equal((await send('tool', 'FreeBSD')).status, 200);
-    await ask('admin', 'POST /tasks/templates', { id: 'deploy', name: 'Deploy', schema: { type: 'object' } });
+    await callApi('admin', 'POST /tasks/templates', {
+      id: 'deploy',
+      name: 'Deploy',
+      schema: { type: 'object' },
+    });
     const task = { tpl_id: 'deploy', collections: ['linux'], pillars: [{ name: 'release', value: 2 }] };
-    assert.ok(isHeld(await ask('author', 'POST /tasks', task)));
-    const { id } = await ask('tool', 'POST /tasks', task);
-    assert.ok(isHeld(await ask('author', `POST /tasks/${id}/state`, { state: 'cancelled' })));
-    assert.equal((await ask('tool', `POST /tasks/${id}/state`, { state: 'cancelled' })).status, 200);
-    assert.ok(isHeld(await addPillar('tool', ofMinion('web-1'), 'a')));
-    await received('web-5');
+    assert.ok(isHeld(await callApi('author', 'POST /tasks', task)));
+    const { id } = await callApi('tool', 'POST /tasks', task);
+    assert.ok(isHeld(await callApi('author', `POST /tasks/${id}/state`, { state: 'cancelled' })));
+    assert.equal((await callApi('tool', `POST /tasks/${id}/state`, { state: 'cancelled' })).status, 200);
+    assert.ok(isHeld(await addPillar('tool', minionTarget('web-1'), 'a')));
+    await fetchPillar('web-5');
     assert.ok(isHeld(await change('author', 'DELETE /masters/m1/minions/web-5')));
     assert.equal((await change('tool', 'DELETE /masters/m1/minions/web-5')).status, 204);
   });
@@ -218,14 +237,14 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       /held by the protection prod\. Nothing was written\n {2}to do: propose .*--reason\n/u,
     );
     await run('author', `${line} --propose`, 2);
-    const id = idIn(await run('author', `${line} --propose --reason 'New time servers'`, 9));
+    const id = extractProposalId(await run('author', `${line} --propose --reason 'New time servers'`, 9));
     assert.match(await run('author', `proposal apply ${id}`, 5), /needs 1 approval, and has 0/u);
     assert.match(await run('author', `proposal approve ${id}`, 4), /you are its author/u);
-    assert.equal((await received('web-1')).ntp, 'old.example');
+    assert.equal((await fetchPillar('web-1')).ntp, 'old.example');
     await run('deputy', `proposal approve ${id} --apply`, 2);
-    const shown = await run('deputy', `proposal approve ${id} --apply --yes`);
-    assert.match(shown, /Effects on 4 minions\n.*ntp +"old.example" -> "new.example" +all 4 minions/u);
-    assert.equal((await received('web-1')).ntp, 'new.example');
+    const output = await run('deputy', `proposal approve ${id} --apply --yes`);
+    assert.match(output, /Effects on 4 minions\n.*ntp +"old.example" -> "new.example" +all 4 minions/u);
+    assert.equal((await fetchPillar('web-1')).ntp, 'new.example');
     const history = await run('author', 'history ntp --root');
     assert.match(
       history,
@@ -234,17 +253,20 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
         'u',
       ),
     );
-    assert.equal((await planOf(id)).status, 409);
+    assert.equal((await fetchPlan(id)).status, 409);
 
-    const results = async () => {
-      const { items } = await ask(
+    const fetchAuditResults = async () => {
+      const { items } = await callApi(
         'admin',
         'GET /audit?resource=pillars&name=ntp&kind=notable&notes=show&limit=3',
       );
       return (items as Row[]).map(({ user, outcome }) => ({ user, ...(outcome as Row) }) as Row);
     };
-    await waitFor('the audit record of the apply', async () => (await results())[0]?.user === 'deputy');
-    assert.deepEqual(await results(), [
+    await waitFor(
+      'the audit record of the apply',
+      async () => (await fetchAuditResults())[0]?.user === 'deputy',
+    );
+    assert.deepEqual(await fetchAuditResults(), [
       { user: 'deputy', result: 'applied', proposal: id, author: 'author' },
       { user: 'author', result: 'proposed', proposal: id, author: '' },
       { user: 'author', result: 'held', proposal: '', author: '' },
@@ -252,36 +274,42 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   });
 
   test('a new token does not count as a second person until an approved change lists it', async () => {
-    const { id } = await addPillar('admin', inCollection('prod'), 'b', '?propose=true');
+    const { id } = await addPillar('admin', collectionTarget('prod'), 'b', '?propose=true');
     await addToken('middle', 'middle', 'admin');
     const token = await addToken('invented', 'lead', 'editor', 'middle');
     assert.match(String((await approve('invented', id)).detail), /you are its author.*it counts as/u);
-    const own = await addPillar('lead', inCollection('prod'), 'c', '?propose=true');
-    assert.equal((await approve('lead', own.id)).status, 403);
-    assert.equal((await approve('night', own.id)).status, 403);
-    assert.equal((await ask('night', `POST /proposals/${own.id}/close`)).status, 403);
-    assert.equal((await ask('deputy', `POST /proposals/${own.id}/close`)).state, 'closed');
+    const ownProposal = await addPillar('lead', collectionTarget('prod'), 'c', '?propose=true');
+    assert.equal((await approve('lead', ownProposal.id)).status, 403);
+    assert.equal((await approve('night', ownProposal.id)).status, 403);
+    assert.equal((await callApi('night', `POST /proposals/${ownProposal.id}/close`)).status, 403);
+    assert.equal((await callApi('deputy', `POST /proposals/${ownProposal.id}/close`)).state, 'closed');
 
-    await pass(idIn(await run('admin', `${PROD} --token ${token} --propose --reason 'A new token'`, 9)));
-    await pass(id, 'invented');
+    await approveAndApply(
+      extractProposalId(
+        await run('admin', `${PROTECT_PROD} --token ${token} --propose --reason 'A new token'`, 9),
+      ),
+    );
+    await approveAndApply(id, 'invented');
   });
 
   test('an approval survives a new minion and new effects on unprotected ones, and concurrent applies write once', async () => {
     const { id } = await addPillar('author', { tgt_type: 'root' }, 'motd', '?propose=true');
-    const { digest } = await planOf(id);
+    const { digest } = await fetchPlan(id);
     await approve('lead', id);
-    await received('web-6');
-    assert.equal((await planOf(id)).digest, digest);
+    await fetchPillar('web-6');
+    assert.equal((await fetchPlan(id)).digest, digest);
     const rival = await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'third.example' });
     await approve('lead', rival.id);
     await run('author', 'pillar create clock --collection test --as yaml', 0, '!ref ntp');
-    assert.equal(((await planOf(rival.id)).may as Row).apply, true);
-    assert.equal((await ask('lead', `POST /proposals/${rival.id}/approve`, { digest })).status, 412);
+    assert.equal(((await fetchPlan(rival.id)).may as Row).apply, true);
+    assert.equal((await callApi('lead', `POST /proposals/${rival.id}/approve`, { digest })).status, 412);
 
-    const answers = await Promise.all(['author', 'lead', 'deputy'].map((user) => apply(user, id)));
-    assert.deepEqual(answers.map(({ status }) => status).sort(), [200, 409, 409]);
-    assert.equal((await received('web-1')).motd, 1);
-    await pass((await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'fourth.example' })).id);
+    const responses = await Promise.all(['author', 'lead', 'deputy'].map((user) => apply(user, id)));
+    assert.deepEqual(responses.map(({ status }) => status).sort(), [200, 409, 409]);
+    assert.equal((await fetchPillar('web-1')).motd, 1);
+    await approveAndApply(
+      (await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'fourth.example' })).id,
+    );
     assert.equal((await apply('author', rival.id)).status, 412);
     assert.match(
       await run('lead', `proposal get ${rival.id}`),
@@ -292,12 +320,12 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   test('a proposed rule shows its new members, and a proposed secret shows no value', async () => {
     const { id } = await setRule('test', { field: 'minion_id', op: 'eq', value: 'web-1' }, '?propose=true');
     assert.match(await run('lead', `proposal get ${id}`), /\+ clock .*m1\/web-1/u);
-    await pass(id);
-    assert.equal((await received('web-1')).clock, 'fourth.example');
+    await approveAndApply(id);
+    assert.equal((await fetchPillar('web-1')).clock, 'fourth.example');
 
-    const secret = { ...inCollection('prod'), name: 'key', value: SECRET, is_secret: true };
-    await pass((await ask('author', 'POST /pillars?propose=true', secret)).id);
-    const replacing = idIn(
+    const secret = { ...collectionTarget('prod'), name: 'key', value: SECRET, is_secret: true };
+    await approveAndApply((await callApi('author', 'POST /pillars?propose=true', secret)).id);
+    const replaceId = extractProposalId(
       await run(
         'admin',
         'pillar replace key --collection prod --yes --propose --reason New',
@@ -306,113 +334,128 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       ),
     );
     assert.match(
-      await run('lead', `proposal get ${replacing}`),
+      await run('lead', `proposal get ${replaceId}`),
       /~ collection prod +key +\(secret\).*secret changed/su,
     );
-    await pass(replacing);
-    assert.equal((await received('web-1')).key, `${SECRET}-2`);
+    await approveAndApply(replaceId);
+    assert.equal((await fetchPillar('web-1')).key, `${SECRET}-2`);
 
     const outline = { word: { '!secret': SECRET }, pin: { '!generate': { type: 'password' } } };
-    await pass(
-      (await ask('admin', 'POST /pillars?propose=true', { ...inCollection('prod'), name: 'shop', outline }))
-        .id,
+    await approveAndApply(
+      (
+        await callApi('admin', 'POST /pillars?propose=true', {
+          ...collectionTarget('prod'),
+          name: 'shop',
+          outline,
+        })
+      ).id,
     );
-    for (const [verb, field, said] of [
+    for (const [verb, field, expectedOutput] of [
       ['replace --yes', 'word', /~ collection prod +shop:word +\(secret replaced\)/u],
       ['rotate', 'pin', /~ collection prod +shop:pin +\(generated value rotated\)/u],
     ] as const) {
       const line = `pillar ${verb} shop --collection prod --field ${field} --propose --reason New`;
-      const proposed = idIn(await run('admin', line, 9, `${SECRET}-2`));
-      assert.match(await run('lead', `proposal get ${proposed}`), said);
-      await run('admin', `proposal close ${proposed}`);
+      const proposalId = extractProposalId(await run('admin', line, 9, `${SECRET}-2`));
+      assert.match(await run('lead', `proposal get ${proposalId}`), expectedOutput);
+      await run('admin', `proposal close ${proposalId}`);
     }
-    const renaming = idIn(
+    const renameId = extractProposalId(
       await run('admin', 'pillar rename shop store --collection prod --propose --reason New', 9),
     );
     assert.match(
-      await run('lead', `proposal get ${renaming}`),
+      await run('lead', `proposal get ${renameId}`),
       /Changes\n +~ collection prod +store \(moved from collection prod shop\) +\(secret\)\nEffects/u,
     );
-    const { changes, plan } = JSON.parse(await run('lead', `proposal get ${renaming} --json`));
+    const { changes, plan } = JSON.parse(await run('lead', `proposal get ${renameId} --json`));
     assert.deepEqual(changes[0].moved_from, { scope: 'collection prod', name: 'shop' });
     assert.equal(plan.changes[0].moved_from, undefined, 'the CLI of 0.3.0 would reject the plan');
-    await run('admin', `proposal close ${renaming}`);
+    await run('admin', `proposal close ${renameId}`);
   });
 
   test('an emergency needs an on-call user, closes proposals that would expose a sealed value, and alerts until acknowledged', async () => {
-    const waiting = await change('author', `PUT /pillars/${ntp}?propose=true`, { value: 'fifth.example' });
+    const pendingProposal = await change('author', `PUT /pillars/${ntp}?propose=true`, {
+      value: 'fifth.example',
+    });
     const line = "pillar undo ntp --root --yes --emergency --reason 'Clocks drift'";
     await run('author', line, 4);
     await run('night', line);
-    assert.equal((await received('web-1')).ntp, 'new.example');
-    const emergencies = async () =>
-      JSON.stringify(await ask('admin', 'GET /health')).match(/acknowledge \w+/gu) ?? [];
-    const id = (await emergencies())[0]?.split(' ')[1];
+    assert.equal((await fetchPillar('web-1')).ntp, 'new.example');
+    const listEmergencies = async () =>
+      JSON.stringify(await callApi('admin', 'GET /health')).match(/acknowledge \w+/gu) ?? [];
+    const id = (await listEmergencies())[0]?.split(' ')[1];
     assert.match(
       await run('lead', `proposal get ${id}`),
       /not acknowledged.*night.*Clocks drift.*base +ntp \(restore\) +"fourth.example" -> "new.example"/su,
     );
     await run('night', `proposal acknowledge ${id}`, 4);
     await run('lead', `proposal acknowledge ${id}`);
-    assert.deepEqual(await emergencies(), []);
+    assert.deepEqual(await listEmergencies(), []);
 
     await run('author', 'pillar delete clock --collection test --yes --propose --reason Unused', 9).then(
-      (text) => pass(idIn(text)),
+      (text) => approveAndApply(extractProposalId(text)),
     );
     assert.equal((await change('admin', `POST /pillars/${ntp}/seal?emergency=true`)).status, 200);
-    assert.equal((await ask('author', `GET /proposals/${waiting.id}`)).state, 'closed');
+    assert.equal((await callApi('author', `GET /proposals/${pendingProposal.id}`)).state, 'closed');
   });
 
   test('a scoped author sees only their own changes, and an approver sees each value in full', async () => {
     const scoped_roles = [{ role: 'editor', collections: ['web'] }];
-    tokens.set('team', String((await ask('admin', 'POST /tokens', { sub: 'team', scoped_roles })).token));
-    const pillar = { ...inCollection('web'), name: 'long', value: `${'x'.repeat(900)}end` };
-    const { id } = await ask('team', 'POST /pillars?propose=true', pillar);
-    const { changes, effects } = await ask('team', `GET /proposals/${id}/effects`);
+    tokens.set('team', String((await callApi('admin', 'POST /tokens', { sub: 'team', scoped_roles })).token));
+    const pillar = { ...collectionTarget('web'), name: 'long', value: `${'x'.repeat(900)}end` };
+    const { id } = await callApi('team', 'POST /pillars?propose=true', pillar);
+    const { changes, effects } = await callApi('team', `GET /proposals/${id}/effects`);
     assert.deepEqual([(changes as Row[]).length, effects], [1, undefined]);
     assert.deepEqual(
-      ((await ask('team', 'GET /proposals')).items as Row[]).map((one) => one.id),
+      ((await callApi('team', 'GET /proposals')).items as Row[]).map((proposal) => proposal.id),
       [id],
     );
-    const other = await addPillar('author', inCollection('web'), 'other', '?propose=true');
-    assert.equal((await ask('team', `GET /proposals/${other.id}`)).status, 404);
+    const other = await addPillar('author', collectionTarget('web'), 'other', '?propose=true');
+    assert.equal((await callApi('team', `GET /proposals/${other.id}`)).status, 404);
     assert.match(await run('lead', `proposal get ${id}`), /xend"/u);
   });
 
   test('a proposed minion needs approval once a rule would make it protected', async () => {
     const absent = { 'if-none-match': '*' };
-    const { id } = await ask(
+    const { id } = await callApi(
       'author',
       'PUT /masters/m1/minions/db-9?propose=true',
       { collections: [] },
       absent,
     );
     const rule = { any: ['web-*', 'db-*'].map((pattern) => ({ field: 'minion_id', op: 'glob', pattern })) };
-    await pass((await setRule('web', rule, '?propose=true')).id);
+    await approveAndApply((await setRule('web', rule, '?propose=true')).id);
     assert.match(String((await apply('author', id)).detail), /the protection prod needs 1 approval/u);
-    await pass(id);
-    assert.deepEqual((await ask('author', 'GET /masters/m1/minions/db-9')).rule_collections, ['web']);
+    await approveAndApply(id);
+    assert.deepEqual((await callApi('author', 'GET /masters/m1/minions/db-9')).rule_collections, ['web']);
   });
 
   test('a write held by two protections needs approval under both', async () => {
     await run('admin', 'protection set linux --collection linux --approver deputy');
-    assert.equal((await addPillar('night', inCollection('linux'), 'both', '?emergency=true')).status, 403);
-    const { id } = await addPillar('author', inCollection('web'), 'both', '?propose=true');
+    assert.equal(
+      (await addPillar('night', collectionTarget('linux'), 'both', '?emergency=true')).status,
+      403,
+    );
+    const { id } = await addPillar('author', collectionTarget('web'), 'both', '?propose=true');
     await approve('lead', id);
     assert.match(String((await apply('lead', id)).detail), /the protection linux needs 1 approval/u);
-    await pass(id, 'deputy');
-    await pass((await change('admin', 'DELETE /protections/linux?propose=true')).id, 'deputy');
+    await approveAndApply(id, 'deputy');
+    await approveAndApply((await change('admin', 'DELETE /protections/linux?propose=true')).id, 'deputy');
   });
 
   test('a scope restore is proposed as a whole, and only an emergency can break a schema', async () => {
-    const { clock, pillarenv } = await addPillar('admin', inCollection('web'), 'first', '?emergency=true');
-    await addPillar('admin', inCollection('web'), 'second', '?emergency=true');
-    await pass(
-      idIn(
+    const { clock, pillarenv } = await addPillar(
+      'admin',
+      collectionTarget('web'),
+      'first',
+      '?emergency=true',
+    );
+    await addPillar('admin', collectionTarget('web'), 'second', '?emergency=true');
+    await approveAndApply(
+      extractProposalId(
         await run('author', `scope restore '${pillarenv}' --at ${clock} --yes --propose --reason Back`, 9),
       ),
     );
-    assert.equal((await received('web-1')).second, undefined);
+    assert.equal((await fetchPillar('web-1')).second, undefined);
 
     const typo = await run(
       'author',
@@ -421,41 +464,44 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
       'properties: {a: {maximun: 1}}',
     );
     assert.match(typo, /maximun in #\/properties\/a is not a JSON Schema keyword/u);
-    const waiting = await addPillar('author', inCollection('web'), 'second', '?propose=true');
-    const schema = await ask(
+    const pendingProposal = await addPillar('author', collectionTarget('web'), 'second', '?propose=true');
+    const schema = await callApi(
       'author',
       'PUT /schemas/root:second?propose=true',
       { schema: { type: 'string' } },
       { 'if-none-match': '*' },
     );
     assert.match(await run('lead', `proposal get ${schema.id}`), /\+ base +schemas:second/u);
-    await pass(schema.id);
-    assert.equal((await approve('lead', waiting.id)).status, 422);
-    assert.equal((await addPillar('author', inCollection('web'), 'second', '?propose=true')).status, 422);
-    assert.equal((await addPillar('night', inCollection('web'), 'second', '?emergency=true')).status, 201);
+    await approveAndApply(schema.id);
+    assert.equal((await approve('lead', pendingProposal.id)).status, 422);
+    assert.equal((await addPillar('author', collectionTarget('web'), 'second', '?propose=true')).status, 422);
+    assert.equal(
+      (await addPillar('night', collectionTarget('web'), 'second', '?emergency=true')).status,
+      201,
+    );
   });
 
   test('a user who may reveal secrets can read a proposed one, and the audit log names the proposal', async () => {
-    const sshd = { ...inCollection('prod'), name: 'sshd', value: { root_login: true }, is_secret: true };
-    const { id } = await ask('author', 'POST /pillars?propose=true', sshd);
+    const sshd = { ...collectionTarget('prod'), name: 'sshd', value: { root_login: true }, is_secret: true };
+    const { id } = await callApi('author', 'POST /pillars?propose=true', sshd);
     assert.match(await run('lead', `proposal get ${id}`), /colonnade pillar reveal .*--proposal/u);
     await run('lead', `pillar reveal --proposal ${id}`, 4);
     assert.equal(await run('admin', `pillar reveal --proposal ${id}`), '{"root_login":true}');
     await waitFor('the reveal in the audit log', async () =>
-      JSON.stringify(await ask('admin', 'GET /audit?kind=reveal')).includes(`proposal=${id}`),
+      JSON.stringify(await callApi('admin', 'GET /audit?kind=reveal')).includes(`proposal=${id}`),
     );
 
     const outline = { user: 'app', password: { '!secret': 'proposed' } };
-    const db = await ask('author', 'POST /pillars?propose=true', {
-      ...inCollection('prod'),
+    const db = await callApi('author', 'POST /pillars?propose=true', {
+      ...collectionTarget('prod'),
       name: 'db',
       outline,
     });
-    const [{ pid } = {}] = (await planOf(db.id)).secrets as Row[];
+    const [{ pid } = {}] = (await fetchPlan(db.id)).secrets as Row[];
     const reveal = (proposal: unknown) =>
-      ask('admin', `POST /pillars/${pid}/reveal?proposal=${proposal}&field=password`);
+      callApi('admin', `POST /pillars/${pid}/reveal?proposal=${proposal}&field=password`);
     assert.deepEqual([(await reveal(db.id)).value, (await reveal(id)).status], ['proposed', 404]);
-    for (const one of [id, db.id]) await ask('author', `POST /proposals/${one}/close`);
+    for (const proposalId of [id, db.id]) await callApi('author', `POST /proposals/${proposalId}/close`);
     assert.equal((await reveal(db.id)).status, 409);
   });
 
@@ -473,37 +519,44 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     const pids: unknown[] = [];
     for (const [name, content] of Object.entries(secrets))
       pids.push(
-        (await ask('admin', 'POST /pillars?emergency=true', { ...inCollection('prod'), name, ...content }))
-          .pid,
+        (
+          await callApi('admin', 'POST /pillars?emergency=true', {
+            ...collectionTarget('prod'),
+            name,
+            ...content,
+          })
+        ).pid,
       );
     const ids: unknown[] = [];
-    for (const what of ['whole', 'fields --field a', 'split --except b'])
+    for (const args of ['whole', 'fields --field a', 'split --except b'])
       ids.push(
-        idIn(
-          await run('admin', `pillar unseal ${what} --collection prod --yes --propose --reason Public`, 9),
+        extractProposalId(
+          await run('admin', `pillar unseal ${args} --collection prod --yes --propose --reason Public`, 9),
         ),
       );
-    const plans = JSON.stringify(await Promise.all(ids.map(planOf)));
+    const plans = JSON.stringify(await Promise.all(ids.map(fetchPlan)));
     assert.deepEqual([plans.includes(plaintext), isOnDisk()], [false, false]);
     assert.match(plans, /whole \(unseal\).*fields:a \(unseal\).*split \(unseal\).*except b/u);
 
     for (const id of ids) {
       await approve('lead', id);
-      assert.equal(((await planOf(id)).may as Row).apply, false);
+      assert.equal(((await fetchPlan(id)).may as Row).apply, false);
       assert.match(String((await apply('lead', id)).detail), /secret:reveal/u);
       assert.equal((await apply('admin', id)).state, 'applied');
     }
-    const { changes } = (await ask('lead', `GET /proposals/${ids[0]}`)).written as { changes: Row[] };
+    const { changes } = (await callApi('lead', `GET /proposals/${ids[0]}`)).written as { changes: Row[] };
     assert.deepEqual(
       changes.map(({ path, after }) => [path, after]),
       [['whole (unseal)', plaintext]],
     );
-    const [whole, ...others] = await Promise.all(pids.map((pid) => ask('deputy', `GET /pillars/${pid}`)));
+    const [wholeSecret, ...others] = await Promise.all(
+      pids.map((pid) => callApi('deputy', `GET /pillars/${pid}`)),
+    );
     assert.deepEqual(
-      [whole?.value, ...others.map(({ outline }) => (outline as Row).a)],
+      [wholeSecret?.value, ...others.map(({ outline }) => (outline as Row).a)],
       Array(3).fill(plaintext),
     );
-    const { fields, split } = await received('web-1');
+    const { fields, split } = await fetchPillar('web-1');
     assert.deepEqual([fields, split], Array(2).fill({ a: plaintext, b: SECRET }));
 
     const { id } = await change('admin', `POST /pillars/${pids[1]}/unseal?propose=true`, { field: 'b' });
@@ -515,8 +568,12 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
 
   test("a plan names a lapsed approval, and doesn't call a newly protected minion's secrets new", async () => {
     await writeEstate(world.api).minion('m2', 'mail-1', []);
-    const own = { tgt_type: 'minion', master: 'm2', minion_id: 'mail-1', name: 'mailpw' };
-    const { pid } = await ask('admin', 'POST /pillars', { ...own, value: 'one', is_secret: true });
+    const minionPillar = { tgt_type: 'minion', master: 'm2', minion_id: 'mail-1', name: 'mailpw' };
+    const { pid } = await callApi('admin', 'POST /pillars', {
+      ...minionPillar,
+      value: 'one',
+      is_secret: true,
+    });
     const { id } = await change('author', 'PUT /masters/m2/minions/mail-1?propose=true', {
       collections: ['prod'],
     });
@@ -525,50 +582,53 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     const plan = await run('lead', `proposal get ${id}`);
     assert.match(plan, /\+ mailpw .* \(secret\) /u);
     assert.match(plan, /lead approved an earlier plan at .*\n.* \(from lead or deputy\) and has none/u);
-    await ask('author', `POST /proposals/${id}/close`);
+    await callApi('author', `POST /proposals/${id}/close`);
   });
 
   test("a token for a master's inventories is told what it can do", async () => {
-    const { token } = await ask('admin', 'POST /tokens', { sub: 'sender', inventories_of: 'm1' });
+    const { token } = await callApi('admin', 'POST /tokens', { sub: 'sender', inventories_of: 'm1' });
     tokens.set('sender', String(token));
     assert.match(await run('sender', 'whoami', 4), /only send the inventories of m1.*use another token/su);
   });
 
   test('a purge is shown as a purge', async () => {
-    const { pid } = await addPillar('admin', inCollection('prod'), 'doomed', '?emergency=true');
+    const { pid } = await addPillar('admin', collectionTarget('prod'), 'doomed', '?emergency=true');
     const { id } = await change('admin', `POST /pillars/${pid}/purge?propose=true`);
-    const { changes, notes } = await planOf(id);
+    const { changes, notes } = await fetchPlan(id);
     assert.match(JSON.stringify([changes, notes]), /doomed \(purge\).*whole history/u);
-    await pass(id);
-    assert.match(JSON.stringify((await ask('lead', `GET /proposals/${id}`)).written), /doomed \(purge\)/u);
+    await approveAndApply(id);
+    assert.match(
+      JSON.stringify((await callApi('lead', `GET /proposals/${id}`)).written),
+      /doomed \(purge\)/u,
+    );
   });
 
   test('an emergency shows its values and skipped checks, and an applied proposal its values', async () => {
     const schema = { schema: { maximum: 64 } };
-    await ask('admin', 'PUT /schemas/root:threads?emergency=true', schema, { 'if-none-match': '*' });
-    const created = await addPillar('author', inCollection('prod'), 'threads', '?propose=true');
-    await pass(created.id);
+    await callApi('admin', 'PUT /schemas/root:threads?emergency=true', schema, { 'if-none-match': '*' });
+    const created = await addPillar('author', collectionTarget('prod'), 'threads', '?propose=true');
+    await approveAndApply(created.id);
     const line = 'pillar set threads --collection prod --as json --value 128 --emergency --reason Load';
-    const told = await run('night', line);
-    assert.match(told, /threads must be <= 64/u);
-    const id = /proposal get (\w+)/u.exec(told)?.[1];
-    assert.equal((await ask('lead', `POST /proposals/${id}/acknowledge`)).status, 200);
+    const output = await run('night', line);
+    assert.match(output, /threads must be <= 64/u);
+    const id = /proposal get (\w+)/u.exec(output)?.[1];
+    assert.equal((await callApi('lead', `POST /proposals/${id}/acknowledge`)).status, 200);
     assert.match(
       await run('lead', `proposal get ${id}`),
       /Skipped checks.*must be <= 64.*threads +1 -> 128/su,
     );
-    const { changes } = (await ask('lead', `GET /proposals/${created.id}`)).written as { changes: Row[] };
+    const { changes } = (await callApi('lead', `GET /proposals/${created.id}`)).written as { changes: Row[] };
     assert.deepEqual(
       changes.map(({ path, after }) => [path, after]),
       [['threads', 1]],
     );
 
-    const { items } = await ask('lead', 'GET /proposals?state=overridden');
-    const ofSchema = (items as Row[]).find(({ changes }) =>
+    const { items } = await callApi('lead', 'GET /proposals?state=overridden');
+    const schemaProposal = (items as Row[]).find(({ changes }) =>
       JSON.stringify(changes).includes('schemas:threads'),
     );
     assert.match(
-      JSON.stringify((await ask('lead', `GET /proposals/${ofSchema?.id}`)).written),
+      JSON.stringify((await callApi('lead', `GET /proposals/${schemaProposal?.id}`)).written),
       /"maximum":64/u,
     );
   });
@@ -576,16 +636,16 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   test('a schema can forbid a secret where it needs to see the value', async () => {
     const visible = { 'x-colonnade-secret': false };
     const schema = { ...visible, properties: { root_login: { ...visible, const: false } } };
-    await ask(
+    await callApi(
       'admin',
       'PUT /schemas/collection:test:sshd?emergency=true',
       { schema },
       { 'if-none-match': '*' },
     );
     const write = (content: object) =>
-      ask('author', 'POST /pillars', { ...ofMinion('test-1'), name: 'sshd', ...content });
-    const whole = await write({ value: { root_login: true }, is_secret: true });
-    assert.match(String(whole.detail), /sshd must not be a secret/u);
+      callApi('author', 'POST /pillars', { ...minionTarget('test-1'), name: 'sshd', ...content });
+    const wholeSecret = await write({ value: { root_login: true }, is_secret: true });
+    assert.match(String(wholeSecret.detail), /sshd must not be a secret/u);
     const field = await write({ outline: { root_login: { '!secret': true } } });
     assert.match(String(field.detail), /sshd:root_login must not be a secret/u);
     assert.equal((await write({ outline: { root_login: false, key: { '!secret': 'k' } } })).status, 201);
@@ -593,25 +653,25 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
 
   test('a CA that protected minions use is rotated only with an approval', async () => {
     for (const name of ['used', 'unused'])
-      await ask('admin', 'POST /authorities', { name, names: ['*.example'] });
-    const early = await ask('admin', 'POST /authorities/used/rotate?propose=true');
+      await callApi('admin', 'POST /authorities', { name, names: ['*.example'] });
+    const early = await callApi('admin', 'POST /authorities/used/rotate?propose=true');
     const recipe = '!generate {type: certificate, ca: used, names: [www.example]}';
-    await pass(
-      idIn(
+    await approveAndApply(
+      extractProposalId(
         await run('admin', 'pillar create tls --collection prod --as yaml --propose --reason TLS', 9, recipe),
       ),
     );
-    assert.equal((await ask('admin', 'POST /authorities/unused/rotate')).status, 200);
-    assert.ok(isHeld(await ask('admin', 'POST /authorities/used/rotate')));
+    assert.equal((await callApi('admin', 'POST /authorities/unused/rotate')).status, 200);
+    assert.ok(isHeld(await callApi('admin', 'POST /authorities/used/rotate')));
     assert.equal((await apply('admin', early.id)).status, 409);
-    const { id } = await ask('admin', 'POST /authorities/used/rotate?propose=true');
+    const { id } = await callApi('admin', 'POST /authorities/used/rotate?propose=true');
     await approve('lead', id);
     assert.equal((await apply('lead', id)).status, 403);
-    const states = async () =>
-      ((await ask('admin', 'GET /authorities')).items as Row[]).map(({ state }) => state);
-    assert.equal(new Set(await states()).size, 2);
+    const fetchStates = async () =>
+      ((await callApi('admin', 'GET /authorities')).items as Row[]).map(({ state }) => state);
+    assert.equal(new Set(await fetchStates()).size, 2);
     await apply('admin', id);
-    assert.equal(new Set(await states()).size, 1);
+    assert.equal(new Set(await fetchStates()).size, 1);
   });
 
   test('a held apply becomes a proposal; from CI it needs one more approval, or none with --via', async () => {
@@ -628,25 +688,30 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     await run('admin', 'repository create main --collection linux');
     await run('admin', 'repository trust main --ci estate --may apply');
     const proof = await platform.sign({ sub: 'job', project_id: '42' });
-    tokens.set('job', String((await ask('admin', 'POST /sign-in', { ci: 'estate', token: proof })).token));
+    tokens.set(
+      'job',
+      String((await callApi('admin', 'POST /sign-in', { ci: 'estate', token: proof })).token),
+    );
     git('init', '--quiet', '--initial-branch=main');
     await run('author', 'pull estate --repository main');
     commit(8);
     assert.match(await run('author', 'plan estate'), /Protection prod needs 1 approval\./u);
-    const id = idIn(await run('job', 'apply estate', 9));
-    assert.equal(idIn(await run('job', 'apply estate', 9)), id);
+    const id = extractProposalId(await run('job', 'apply estate', 9));
+    assert.equal(extractProposalId(await run('job', 'apply estate', 9)), id);
     await run('lead', `proposal approve ${id} --apply --yes`, 9);
-    await pass(id, 'deputy');
-    assert.equal((await received('web-1')).workers, 8);
+    await approveAndApply(id, 'deputy');
+    assert.equal((await fetchPillar('web-1')).workers, 8);
     assert.match(await run('author', 'plan estate --check'), /No changes/u);
 
-    await pass(idIn(await run('admin', `${PROD} --via main --propose --reason 'Git reviews'`, 9)));
+    await approveAndApply(
+      extractProposalId(await run('admin', `${PROTECT_PROD} --via main --propose --reason 'Git reviews'`, 9)),
+    );
     await run('admin', 'repository trust main --ci other --may apply', 5);
     await run('admin', 'repository delete main --yes', 5);
     commit(16);
     await run('author', 'apply estate', 9);
     await run('job', 'apply estate');
-    assert.equal((await received('web-1')).workers, 16);
+    assert.equal((await fetchPillar('web-1')).workers, 16);
     await run('night', 'pillar set workers --collection linux --value 128 --emergency --reason Outage');
     await run('admin', 'pillar set workers --collection linux --value 64 --emergency --reason Calmer');
     assert.match(
@@ -663,7 +728,7 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
     const minions = [{ master: 'm1', minion_id: 'web-1' }];
     const task = { tpl_id: 'deploy', minions, pillars: [{ name: 'release', value: 3 }] };
     assert.deepEqual(
-      [served.protections, isHeld(await ask('author', 'POST /tasks', task))],
+      [served.protections, isHeld(await callApi('author', 'POST /tasks', task))],
       [['prod'], true],
     );
   });
@@ -697,12 +762,12 @@ export function testProtections(envOf: () => Promise<Record<string, string>>): v
   });
 
   test('the audit log says who approved and what was held, and no file contains the secret', async () => {
-    const written = () =>
+    const readLogs = () =>
       globSync('**/*.{log,jsonl}', { cwd: world.stack.dir })
         .map((file) => readFileSync(path.join(world.stack.dir, file), 'utf8'))
         .join('');
-    await waitFor('the last apply in the audit log', () => written().includes('Use 16 workers'));
-    const text = written();
+    await waitFor('the last apply in the audit log', () => readLogs().includes('Use 16 workers'));
+    const text = readLogs();
     for (const note of [
       'approvers":"lead,deputy',
       'protections":"prod',

@@ -100,10 +100,13 @@ async function listModules(
     .flatMap((folder) => globSync(`${folder}/src/**/*.ts`, { cwd: root }))
     .filter((file) => !file.endsWith('.test.ts'))
     .map((file) => path.join(root, file));
-  const packages = Object.entries(library.packages).map(async ([name, user]) => {
-    const found = await resolve(name, { kind: 'import-statement', resolveDir: path.join(root, user) });
-    if (found.errors.length > 0) throw new Error(`${user} does not depend on ${name}`);
-    return found.path;
+  const packages = Object.entries(library.packages).map(async ([name, dependent]) => {
+    const resolved = await resolve(name, {
+      kind: 'import-statement',
+      resolveDir: path.join(root, dependent),
+    });
+    if (resolved.errors.length > 0) throw new Error(`${dependent} does not depend on ${name}`);
+    return resolved.path;
   });
   return [...sources, ...(await Promise.all(packages))];
 }

@@ -24,21 +24,21 @@ export function createCollector(file: string): Collector {
   const names: string[] = [];
   let passed = 0;
   let lastTest: string | undefined;
-  const fullName = ({ name, nesting }: TestEvent['data']) =>
-    [...names.slice(0, nesting), name].filter((one) => one !== file).join(' > ') || WHOLE_FILE;
-  const takePass = (data: EventData.TestPass) => {
+  const getFullName = ({ name, nesting }: TestEvent['data']) =>
+    [...names.slice(0, nesting), name].filter((segment) => segment !== file).join(' > ') || WHOLE_FILE;
+  const recordPass = (data: EventData.TestPass) => {
     // A skipped suite reports nothing about its tests, so count the suite itself.
     if (data.name === file || (data.details.type === 'suite' && data.skip === undefined)) return;
     if (data.skip === undefined && data.todo === undefined) passed += 1;
-    else skips.push({ name: fullName(data), reason: String(data.skip ?? `to do ${data.todo}`) });
+    else skips.push({ name: getFullName(data), reason: String(data.skip ?? `to do ${data.todo}`) });
   };
   return {
     take({ type, data }) {
       if (type === 'test:dequeue' && data.name !== file) lastTest = data.name;
       if (type === 'test:start') names[data.nesting] = data.name;
-      if (type === 'test:pass') takePass(data);
+      if (type === 'test:pass') recordPass(data);
       if (type === 'test:fail' && isOwnFailure(data))
-        failures.push({ name: fullName(data), error: data.details.error });
+        failures.push({ name: getFullName(data), error: data.details.error });
     },
     lastTest: () => lastTest,
     result: () => ({ passed, failures, skips }),

@@ -41,16 +41,16 @@ export async function fixtureTree(files: Record<string, string>) {
     git('commit', '--quiet', '--no-verify', '--message', 'Change');
     return git('rev-parse', '--short=12', 'HEAD');
   };
-  const start = (args: readonly string[], more: NodeJS.ProcessEnv = {}) => {
+  const start = (args: readonly string[], extraEnv: NodeJS.ProcessEnv = {}) => {
     const runner = path.join(import.meta.dirname, 'fixtures', 'run-tree.ts');
-    const child = spawn(process.execPath, [runner, ...args], { cwd: root, env: { ...env, ...more } });
-    const ended = Promise.all([once(child, 'close'), text(child.stdout), text(child.stderr)]).then(
+    const child = spawn(process.execPath, [runner, ...args], { cwd: root, env: { ...env, ...extraEnv } });
+    const result = Promise.all([once(child, 'close'), text(child.stdout), text(child.stderr)]).then(
       ([[status], stdout, stderr]) => {
         const ran = Array.from(stdout.matchAll(/^(?:ok {2}|FAIL) \[\S+\] (\S+)/gmu), ([, file]) => file);
         return { status, stdout, stderr, ran: ran.sort() };
       },
     );
-    return { child, ended };
+    return { child, ended: result };
   };
   const run = (...args: string[]) => start(args).ended;
   git('init', '--quiet');

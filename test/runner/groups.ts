@@ -11,13 +11,15 @@ const MAX_FILES = 40;
 
 /** Divides files into groups that can each run in one process. The same files always give the same groups. */
 export function groupFiles(files: readonly string[], modules: Pick<Modules, 'textOf'>): string[][] {
-  const isAlone = (file: string) =>
+  const needsOwnProcess = (file: string) =>
     isLong(file) || isSoak(file) || CHANGES_PROCESS.test(modules.textOf(file));
   const neighbors = Map.groupBy(files, (file) =>
-    isAlone(file) ? file : (NEIGHBORHOOD.exec(file)?.[0] ?? file),
+    needsOwnProcess(file) ? file : (NEIGHBORHOOD.exec(file)?.[0] ?? file),
   );
-  return [...neighbors.values()].flatMap((all) => {
-    const count = Math.ceil(all.length / MAX_FILES);
-    return [...Map.groupBy(all.toSorted(), (_, index) => Math.floor((index * count) / all.length)).values()];
+  return [...neighbors.values()].flatMap((group) => {
+    const count = Math.ceil(group.length / MAX_FILES);
+    return [
+      ...Map.groupBy(group.toSorted(), (_, index) => Math.floor((index * count) / group.length)).values(),
+    ];
   });
 }

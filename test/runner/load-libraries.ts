@@ -18,7 +18,7 @@ export function loadLibraries(indexFile: string): void {
   registerHooks({
     load: (url, context, next) =>
       bundleFiles.has(url) && [...context.conditions].includes('import')
-        ? { format: 'module', source: sourceOf(url), shortCircuit: true }
+        ? { format: 'module', source: buildReexportSource(url), shortCircuit: true }
         : next(url, context),
   });
 }
@@ -34,7 +34,7 @@ export function exportsOf(url: string): Exports {
   return (bundle[url] as () => Exports)();
 }
 
-function sourceOf(url: string): string {
+function buildReexportSource(url: string): string {
   const names = Object.keys(exportsOf(url))
     .filter((name) => name !== 'default')
     .map((name) => JSON.stringify(name));

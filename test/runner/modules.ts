@@ -17,10 +17,10 @@ export type Modules = {
 
 /** Reads each file only once, and only when it is needed. All paths are relative to the checkout. */
 export function readModules(root: string): Modules {
-  const known = new Map<string, { text: string; imports: string[] }>();
+  const cache = new Map<string, { text: string; imports: string[] }>();
   const read = (file: string) => {
-    const module = known.get(file) ?? readModule(root, file);
-    known.set(file, module);
+    const module = cache.get(file) ?? readModule(root, file);
+    cache.set(file, module);
     return module;
   };
   return {

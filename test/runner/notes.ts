@@ -11,10 +11,10 @@ export type Note = {
 };
 
 const PREFIX = 'note for the runner: ';
-const NOTE = new RegExp(`${PREFIX}(.*)\\n`, 'gu');
+const NOTE_PATTERN = new RegExp(`${PREFIX}(.*)\\n`, 'gu');
 
 export function writeNote(filesEnded?: number): void {
-  const note: Note = { pid: process.pid, processorMs: readProcessorMs(), filesEnded };
+  const note: Note = { pid: process.pid, processorMs: readCpuMs(), filesEnded };
   try {
     writeSync(2, `${PREFIX}${JSON.stringify(note)}\n`);
   } catch {
@@ -24,11 +24,11 @@ export function writeNote(filesEnded?: number): void {
 
 /** Separates the notes in a piece of output from the rest. */
 export function takeNotes(output: string): { notes: Note[]; text: string } {
-  const notes = Array.from(output.matchAll(NOTE), ([, json = '']): Note => JSON.parse(json));
-  return { notes, text: output.replace(NOTE, '') };
+  const notes = Array.from(output.matchAll(NOTE_PATTERN), ([, json = '']): Note => JSON.parse(json));
+  return { notes, text: output.replace(NOTE_PATTERN, '') };
 }
 
-function readProcessorMs(): number | undefined {
+function readCpuMs(): number | undefined {
   if (!existsSync('/proc/self/stat')) return undefined;
   const fields = readFileSync('/proc/self/stat', 'utf8').split(') ').at(-1)?.split(' ') ?? [];
   // Linux counts in hundredths of a second.

@@ -60,27 +60,27 @@ export function readRunOptions(args: readonly string[]): RunOptions {
       allowPositionals: true,
     });
     const { long, soak = false, record = false, resume = false, missing = false } = values;
-    const quicker = long ? 'long' : 'everyday';
+    const nonSoakSuite = long ? 'long' : 'everyday';
     return {
-      suite: soak ? 'soak' : quicker,
+      suite: soak ? 'soak' : nonSoakSuite,
       paths: positionals,
       record: soak || record || resume || missing,
       resume,
       missing,
-      budgetSeconds: readBudget(values.budget),
-      shard: readShard(values.shard),
+      budgetSeconds: parseBudget(values.budget),
+      shard: parseShard(values.shard),
     };
   } catch (cause) {
     throw new Error(`${(cause as Error).message}\n\n${usage}`);
   }
 }
 
-function readBudget(minutes: string): number {
+function parseBudget(minutes: string): number {
   if (Number(minutes) > 0) return Number(minutes) * 60;
   throw new Error(`--budget must be a number of minutes, such as 60, but it is "${minutes}"`);
 }
 
-function readShard(text: string): Shard {
+function parseShard(text: string): Shard {
   const [index = 0, count = 0] = /^(\d+)\/(\d+)$/u.exec(text)?.slice(1).map(Number) ?? [];
   if (index >= 1 && index <= count) return { index, count };
   throw new Error(`--shard must name one of several parts, such as 2/4, but it is "${text}"`);

@@ -21,6 +21,6 @@ test('a file runs as a session leader, and the processes that it leaves behind a
     .trim()
     .split(' ');
   assert.equal(session, pid);
-  const state = () => readFile(`/proc/${child}/stat`, 'utf8').catch(() => '');
-  await waitFor('the child to end', async () => !/\(sleep\) [^Z]/u.test(await state()));
+  const readState = () => readFile(`/proc/${child}/stat`, 'utf8').catch(() => '');
+  await waitFor('the child to end', async () => !/\(sleep\) [^Z]/u.test(await readState()));
 });

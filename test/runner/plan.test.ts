@@ -8,21 +8,22 @@ import { parseResults, RESULTS_FILE, type Result } from './results.ts';
 
 const skip = skipWithoutPrograms('git');
 
-const name = (letter: string) => `test/${letter}.soak.test.ts`;
-const emptyFiles = (letters: string) => Object.fromEntries([...letters].map((letter) => [name(letter), '']));
+const toFileName = (letter: string) => `test/${letter}.soak.test.ts`;
+const emptyFiles = (letters: string) =>
+  Object.fromEntries([...letters].map((letter) => [toFileName(letter), '']));
 
-function line(letter: string, more: Partial<Result> = {}): string {
-  const usual = {
+function buildResultLine(letter: string, overrides: Partial<Result> = {}): string {
+  const defaults = {
     suite: 'soak',
     at: '2030-01-01T00:00:00Z',
     outcome: 'passed',
     version: '1.0.0',
     commit: 'abc',
   };
-  return `${JSON.stringify({ file: name(letter), ...usual, seed: 1, seconds: 1, ...more })}\n`;
+  return `${JSON.stringify({ file: toFileName(letter), ...defaults, seed: 1, seconds: 1, ...overrides })}\n`;
 }
 
-async function batchesOf(root: string, ...args: string[]): Promise<string[]> {
+async function planBatches(root: string, ...args: string[]): Promise<string[]> {
   const { batches } = await planRun(root, readRunOptions(['--soak', ...args]));
   return batches.map((batch) => batch.map((file) => file[5]).join(''));
 }
@@ -31,37 +32,43 @@ test('shards split the committed times evenly, and stay the same while results c
   skip,
 }, async () => {
   const times = Object.entries({ a: 10, b: 100, c: 50, d: 40 }).map(([letter, seconds]) =>
-    line(letter, { seconds }),
+    buildResultLine(letter, { seconds }),
   );
   await using tree = await fixtureTree({ ...emptyFiles('abcd'), [RESULTS_FILE]: times.join('') });
-  const split = () => Promise.all(['1/2', '2/2'].map((shard) => batchesOf(tree.root, '--shard', shard)));
+  const split = () => Promise.all(['1/2', '2/2'].map((shard) => planBatches(tree.root, '--shard', shard)));
   assert.deepEqual(await split(), [['b'], ['cda']]);
-  await tree.write({ [RESULTS_FILE]: line('a', { seconds: 900 }) });
+  await tree.write({ [RESULTS_FILE]: buildResultLine('a', { seconds: 900 }) });
   assert.deepEqual(await split(), [['b'], ['cda']]);
-  assert.deepEqual(await batchesOf(tree.root, '--shard', '5/5'), []);
+  assert.deepEqual(await planBatches(tree.root, '--shard', '5/5'), []);
 });
 
 test('simulated hosts and rolling upgrades run alone, and earlier failures come last', { skip }, async () => {
   await using tree = await fixtureTree({
     ...emptyFiles('abc'),
-    [name('h')]: "import './deploy/hosts.ts';",
-    [name('i')]: "import './support/kubeadm/cluster.ts';",
-    [name('j')]: "import './upgrade/rolling.ts';",
-    [RESULTS_FILE]: line('a', { outcome: 'failed' }),
+    [toFileName('h')]: "import './deploy/hosts.ts';",
+    [toFileName('i')]: "import './support/kubeadm/cluster.ts';",
+    [toFileName('j')]: "import './upgrade/rolling.ts';",
+    [RESULTS_FILE]: buildResultLine('a', { outcome: 'failed' }),
   });
-  assert.deepEqual(await batchesOf(tree.root), ['abc', 'h', 'i', 'j']);
-  assert.deepEqual(await batchesOf(tree.root, '--resume'), ['bc', 'h', 'i', 'j', 'a']);
+  assert.deepEqual(await planBatches(tree.root), ['abc', 'h', 'i', 'j']);
+  assert.deepEqual(await planBatches(tree.root, '--resume'), ['bc', 'h', 'i', 'j', 'a']);
 });
 
 test('when results are concatenated, the latest one for a file counts', () => {
-  const lines = [line('a'), line('a', { at: '2030-01-02T00:00:00Z', outcome: 'failed' })];
+  const lines = [
+    buildResultLine('a'),
+    buildResultLine('a', { at: '2030-01-02T00:00:00Z', outcome: 'failed' }),
+  ];
   for (const text of [lines.join(''), lines.toReversed().join('')]) {
     assert.deepEqual(
       [...parseResults(text).values()].map(({ outcome }) => outcome),
       ['failed'],
     );
   }
-  assert.throws(() => parseResults(`${line('a')}<<<<<<< HEAD\n`), /results\.jsonl:2 is not a test result/u);
+  assert.throws(
+    () => parseResults(`${buildResultLine('a')}<<<<<<< HEAD\n`),
+    /results\.jsonl:2 is not a test result/u,
+  );
 });
 
 test('an invalid budget or shard is refused', () => {

@@ -17,67 +17,72 @@ export type Plan = Omit<Forecast, 'waitsForBuild'> & {
   failingSeedOf: (file: string) => number | undefined;
 };
 
-const USUAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60 };
+const TYPICAL_SECONDS: Record<Suite, number> = { everyday: 2, long: 30, soak: 60 };
 
 /** @throws Error when a path matches no test, or the results file is damaged */
 export async function planRun(root: string, options: RunOptions): Promise<Plan> {
   const { suite, shard, resume, missing } = options;
   const selected = await selectFiles(root, options);
   const results = await readResults(root);
-  const resultOf = (file: string) => results.get(keyOf(file, suite));
+  const findResult = (file: string) => results.get(keyOf(file, suite));
   const modules = readModules(root);
-  const slow = selected.filter((file) => suiteOf(file, suite) !== 'everyday');
-  const usersOf = (helper: string) =>
-    new Set(slow.filter((file) => modules.loadedBy([file]).includes(helper)));
-  const hostFiles = usersOf('test/deploy/hosts.ts').union(usersOf('test/support/kubeadm/cluster.ts'));
-  const clusterFiles = usersOf('test/faults/cluster/cluster.ts');
+  const slowFiles = selected.filter((file) => suiteOf(file, suite) !== 'everyday');
+  const findImporters = (helper: string) =>
+    new Set(slowFiles.filter((file) => modules.loadedBy([file]).includes(helper)));
+  const hostFiles = findImporters('test/deploy/hosts.ts').union(
+    findImporters('test/support/kubeadm/cluster.ts'),
+  );
+  const clusterFiles = findImporters('test/faults/cluster/cluster.ts');
   // Without a result, guess by what the file starts. The files in test/ tend to run the whole system.
-  const guess = (file: string) => {
-    const usual = USUAL_SECONDS[suiteOf(file, suite)];
-    if (hostFiles.has(file)) return 20 * usual;
-    if (clusterFiles.has(file) || file.includes('.kube.')) return 5 * usual;
-    return file.startsWith('test/') ? 2 * usual : usual;
+  const guessSeconds = (file: string) => {
+    const typicalSeconds = TYPICAL_SECONDS[suiteOf(file, suite)];
+    if (hostFiles.has(file)) return 20 * typicalSeconds;
+    if (clusterFiles.has(file) || file.includes('.kube.')) return 5 * typicalSeconds;
+    return file.startsWith('test/') ? 2 * typicalSeconds : typicalSeconds;
   };
 
   // A failed or skipped file may have ended early, so only a pass says how long a file takes.
-  const forecast = (known: Results) => (file: string) => {
-    const result = known.get(keyOf(file, suite));
-    return result?.outcome === 'passed' ? result.seconds : guess(file);
+  const createEstimator = (pastResults: Results) => (file: string) => {
+    const result = pastResults.get(keyOf(file, suite));
+    return result?.outcome === 'passed' ? result.seconds : guessSeconds(file);
   };
-  const mine =
-    shard.count > 1 ? takeShard(selected, shard, forecast(await readCommittedResults(root))) : selected;
+  const shardFiles =
+    shard.count > 1
+      ? takeShard(selected, shard, createEstimator(await readCommittedResults(root)))
+      : selected;
 
   const version = await readVersion(root);
-  const passedOnThisCode = compareWithCheckout(root);
+  const passedOnThisCode = createCheckoutMatcher(root);
   const files: string[] = [];
-  for (const file of mine) {
-    const result = resultOf(file);
+  for (const file of shardFiles) {
+    const result = findResult(file);
     if (missing && findObjection(result, version) === undefined) continue;
     if (!(resume && result?.outcome === 'passed' && (await passedOnThisCode(result)))) files.push(file);
   }
 
-  const secondsOf = forecast(results);
+  const estimateSeconds = createEstimator(results);
   // Simulated hosts and rolling upgrades use the whole machine, and the soak run holds them to real time limits.
   // They come after the other files, when every build has ended.
-  const demanding = hostFiles.union(usersOf('test/upgrade/rolling.ts'));
+  const demanding = hostFiles.union(findImporters('test/upgrade/rolling.ts'));
   const runsAlone = (file: string) => suite === 'soak' && demanding.has(file);
-  const toBatches = (some: string[]) => [
-    some.filter((file) => !runsAlone(file)),
-    ...longestFirst(some.filter(runsAlone), secondsOf).map((file) => [file]),
+  const toBatches = (subset: string[]) => [
+    subset.filter((file) => !runsAlone(file)),
+    ...longestFirst(subset.filter(runsAlone), estimateSeconds).map((file) => [file]),
   ];
   // Files that didn't pass come last, or else they could use up the budget of every attempt to continue.
-  const isRetry = (file: string) => (resume || missing) && (resultOf(file)?.outcome ?? 'passed') !== 'passed';
+  const isRetry = (file: string) =>
+    (resume || missing) && (findResult(file)?.outcome ?? 'passed') !== 'passed';
   const batches = [files.filter((file) => !isRetry(file)), files.filter(isRetry)].flatMap(toBatches);
   return {
     batches: batches.filter((batch) => batch.length > 0),
     // In the soak run, each file may have its own seed.
-    group: (some) => (suite === 'soak' ? some.map((file) => [file]) : groupFiles(some, modules)),
-    alreadyPassed: mine.length - files.length,
+    group: (subset) => (suite === 'soak' ? subset.map((file) => [file]) : groupFiles(subset, modules)),
+    alreadyPassed: shardFiles.length - files.length,
     failingSeedOf(file) {
-      const result = resultOf(file);
+      const result = findResult(file);
       return result?.suite === 'soak' && result.outcome !== 'passed' ? result.seed : undefined;
     },
-    secondsOf,
+    secondsOf: estimateSeconds,
     simulatesHosts: (file) => hostFiles.has(file),
   };
 }
@@ -86,19 +91,19 @@ export async function planRun(root: string, options: RunOptions): Promise<Plan> 
 function takeShard(
   files: readonly string[],
   { index, count }: Shard,
-  secondsOf: Plan['secondsOf'],
+  estimateSeconds: Plan['secondsOf'],
 ): string[] {
   const loads = Array.from({ length: Math.min(count, files.length) }, () => 0);
-  return longestFirst(files.toSorted(), secondsOf).filter((file) => {
-    const least = Math.min(...loads);
-    const lightest = loads.indexOf(least);
-    loads[lightest] = least + secondsOf(file);
+  return longestFirst(files.toSorted(), estimateSeconds).filter((file) => {
+    const minLoad = Math.min(...loads);
+    const lightest = loads.indexOf(minLoad);
+    loads[lightest] = minLoad + estimateSeconds(file);
     return lightest === index - 1;
   });
 }
 
 /** Returns a function that says whether a result comes from the code that the checkout has now. */
-function compareWithCheckout(root: string): (result: Result) => Promise<boolean> {
+function createCheckoutMatcher(root: string): (result: Result) => Promise<boolean> {
   const digests = new Map<string, string | undefined>();
   return async ({ commit, uncommitted }) => {
     if (!digests.has(commit))

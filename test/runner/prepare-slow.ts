@@ -24,11 +24,14 @@ export function prepareSlow(
   report: Report,
 ): (file: string) => boolean {
   const waiting = new Set<readonly string[]>();
-  const prepare = (needs: (file: string) => boolean, build: (users: string[]) => Promise<unknown>) => {
-    const users = files.filter(needs);
-    if (users.length === 0) return;
-    waiting.add(users);
-    void build(users).finally(() => waiting.delete(users));
+  const prepare = (
+    needsBuild: (file: string) => boolean,
+    build: (dependents: string[]) => Promise<unknown>,
+  ) => {
+    const dependents = files.filter(needsBuild);
+    if (dependents.length === 0) return;
+    waiting.add(dependents);
+    void build(dependents).finally(() => waiting.delete(dependents));
   };
   prepare(
     (file) => file.includes('.kube.'),
@@ -49,15 +52,15 @@ export function prepareSlow(
   }
   prepare(
     (file) => /^(?:test\/salt|test\/conformance\/yaml|infra\/salt)\//u.test(file),
-    (users) => prepareSalt(root, users, report),
+    (dependents) => prepareSalt(root, dependents, report),
   );
-  return (file) => [...waiting].some((users) => users.includes(file));
+  return (file) => [...waiting].some((dependents) => dependents.includes(file));
 }
 
-async function prepareSalt(root: string, users: readonly string[], report: Report): Promise<void> {
+async function prepareSalt(root: string, dependents: readonly string[], report: Report): Promise<void> {
   if (await skipWithoutSalt()) return;
   // Only the soak run tests older versions.
-  const versions = users.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];
+  const versions = dependents.some(isSoak) ? ['3008', '3007', '3006'] : ['3008'];
   for (const version of versions) {
     const requirements = path.join(root, 'test', 'salt', `requirements-${version}.txt`);
     await ensureVenv(`salt-${version}`, await readRequirements(requirements)).catch((error: Error) =>

@@ -16,7 +16,7 @@ export function printFile(result: FileResult, progress: string, requireAll: bool
   const parts = [`${passed} passed`];
   if (failures.length > 0) parts.push(`${failures.length} failed`);
   if (skips.length > 0) parts.push(`${skips.length} skipped`);
-  parts.push(timesOf(result));
+  parts.push(formatTimes(result));
   console.log(`${failed ? 'FAIL' : 'ok  '} [${progress}] ${file} (${parts.join(', ')})`);
   for (const { name, error } of failures) {
     console.log(`  failed: ${name}`);
@@ -35,7 +35,7 @@ export function printFile(result: FileResult, progress: string, requireAll: bool
 export function printSummary(tally: Tally, requireAll: boolean, durationMs: number): void {
   const processorMs = tally.results.reduce((sum, result) => sum + (result.processorMs ?? 0), 0);
   console.log(
-    `\n${tally.results.length} ${tally.results.length === 1 ? 'file' : 'files'} in ${timesOf({ durationMs, processorMs })}`,
+    `\n${tally.results.length} ${tally.results.length === 1 ? 'file' : 'files'} in ${formatTimes({ durationMs, processorMs })}`,
   );
   for (const { file, failures, skips, durationMs } of tally.results) {
     if (durationMs > longestFileMinutes * 60_000) {
@@ -61,20 +61,22 @@ export function printSlowest({ results }: Tally): void {
   if (results.length < 2) return;
   console.log('slowest:');
   const slowest = results.toSorted((a, b) => b.durationMs - a.durationMs).slice(0, slowestFiles);
-  for (const result of slowest) console.log(`  ${result.file} (${timesOf(result)})`);
+  for (const result of slowest) console.log(`  ${result.file} (${formatTimes(result)})`);
 }
 
 /** Prints the whole cost of a run. The files' own times leave out builds, shared servers and killed processes. */
 export function printMachineUse({ busyMs, idleMs }: MachineUse, preparingMs: number): void {
   console.log(
-    `all cores: ${seconds(busyMs)} busy, ${seconds(idleMs)} idle. Preparing took ${seconds(preparingMs)}.`,
+    `all cores: ${formatSeconds(busyMs)} busy, ${formatSeconds(idleMs)} idle. Preparing took ${formatSeconds(preparingMs)}.`,
   );
 }
 
-const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+const formatSeconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
 
-function timesOf({ durationMs, processorMs }: Pick<FileResult, 'durationMs' | 'processorMs'>): string {
-  return processorMs ? `${seconds(durationMs)}, ${seconds(processorMs)} CPU` : seconds(durationMs);
+function formatTimes({ durationMs, processorMs }: Pick<FileResult, 'durationMs' | 'processorMs'>): string {
+  return processorMs
+    ? `${formatSeconds(durationMs)}, ${formatSeconds(processorMs)} CPU`
+    : formatSeconds(durationMs);
 }
 
 /** Unwraps the error that a test threw, or says how its process exited. node:test obscures both. */

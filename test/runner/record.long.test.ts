@@ -10,7 +10,7 @@ import { RESULTS_FILE, readResults } from './results.ts';
 const [A, B, C] = ['test/a.soak.test.ts', 'test/b.soak.test.ts', 'test/c.soak.test.ts'] as const;
 const HANGS = testFile('if (process.env.HANG) await new Promise(() => setInterval(() => {}, 1000));');
 
-const outcomesIn = async (root: string) =>
+const readOutcomes = async (root: string) =>
   Object.fromEntries([...(await readResults(root)).values()].map(({ file, outcome }) => [file, outcome]));
 
 describe('the soak run', () => {
@@ -26,13 +26,13 @@ describe('the soak run', () => {
         child.kill(signal);
       }
       assert.notEqual((await ended).status, 0);
-      assert.deepEqual(await outcomesIn(tree.root), { [A]: 'passed' });
+      assert.deepEqual(await readOutcomes(tree.root), { [A]: 'passed' });
 
       // Committing the results doesn't change the code that they are about.
       await tree.commit();
       const resumed = await tree.run('--soak', '--resume');
       assert.deepEqual([resumed.status, resumed.ran], [0, [B]], resumed.stderr);
-      assert.deepEqual(await outcomesIn(tree.root), { [A]: 'passed', [B]: 'passed' });
+      assert.deepEqual(await readOutcomes(tree.root), { [A]: 'passed', [B]: 'passed' });
     });
   }
 
@@ -40,7 +40,7 @@ describe('the soak run', () => {
     const files = { [A]: testFile(), [B]: testFile('throw 1;'), [C]: testFile('', '{ skip: true }') };
     await using tree = await fixtureTree(files);
     assert.equal((await tree.start(['--soak'], { COLONNADE_TEST_SEED: '77' }).ended).status, 1);
-    assert.deepEqual(await outcomesIn(tree.root), { [A]: 'passed', [B]: 'failed', [C]: 'skipped' });
+    assert.deepEqual(await readOutcomes(tree.root), { [A]: 'passed', [B]: 'failed', [C]: 'skipped' });
     const { at, seconds, cpuSeconds, ...rest } = (await readResults(tree.root)).get(`${A} soak`) ?? {};
     const expected = {
       file: A,
@@ -125,7 +125,7 @@ it('a release needs a result from every suite that runs a file, at the current v
     'test/switch.ts': SOAK_SWITCH,
     [long]: testFile(),
   });
-  const lacking = async () => {
+  const listMissingResults = async () => {
     const { isComplete, lines } = await checkResults(tree.root);
     const files = lines.filter((line) => line.startsWith('  test/')).map((line) => line.trim());
     assert.equal(isComplete, files.length === 0);
@@ -135,9 +135,9 @@ it('a release needs a result from every suite that runs a file, at the current v
   assert.equal(existsSync(path.join(tree.root, RESULTS_FILE)), false, 'npm test records only on request');
 
   await tree.run('--record');
-  assert.deepEqual(await lacking(), [`${long}: no result`, `${quick}: no result`]);
+  assert.deepEqual(await listMissingResults(), [`${long}: no result`, `${quick}: no result`]);
   await Promise.all([tree.run('--long', '--record'), tree.run('--soak')]);
-  assert.deepEqual(await lacking(), []);
+  assert.deepEqual(await listMissingResults(), []);
 
   await tree.commit({
     'packages/a/src/a.ts': '',
@@ -151,7 +151,7 @@ it('a release needs a result from every suite that runs a file, at the current v
 
   await tree.commit({ 'package.json': '{"type":"module","version":"1.1.0"}' });
   assert.deepEqual(
-    await lacking(),
+    await listMissingResults(),
     [quick, long, quick].map((file) => `${file}: last ran at version 1.0.0`),
   );
 });

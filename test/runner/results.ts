@@ -55,12 +55,14 @@ export async function readResults(root: string): Promise<Results> {
 
 /** @throws Error that names a damaged line */
 export function parseResults(text: string): Results {
-  const all = text.split('\n').flatMap((line, index) => (line === '' ? [] : [parseLine(line, index + 1)]));
-  all.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
-  return new Map(all.map((result) => [keyOf(result.file, result.suite), result]));
+  const results = text
+    .split('\n')
+    .flatMap((line, index) => (line === '' ? [] : [parseLine(line, index + 1)]));
+  results.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
+  return new Map(results.map((result) => [keyOf(result.file, result.suite), result]));
 }
 
-function parseLine(line: string, number: number): Result {
+function parseLine(line: string, lineNumber: number): Result {
   try {
     const result: Result = JSON.parse(line);
     const texts = [result.file, result.suite, result.outcome, result.version, result.commit];
@@ -69,7 +71,9 @@ function parseLine(line: string, number: number): Result {
   } catch {
     // Reported below, like any other damage.
   }
-  throw new Error(`${RESULTS_FILE}:${number} is not a test result. Delete the line, and run its file again.`);
+  throw new Error(
+    `${RESULTS_FILE}:${lineNumber} is not a test result. Delete the line, and run its file again.`,
+  );
 }
 
 /**
@@ -82,7 +86,7 @@ export async function saveResult(root: string, result: Result): Promise<void> {
     const results = new Map(await readResults(root)).set(keyOf(result.file, result.suite), result);
     const lines = [...results.values()]
       .filter(({ file }) => existsSync(path.join(root, file)))
-      .map((one) => `${JSON.stringify(one)}\n`);
+      .map((entry) => `${JSON.stringify(entry)}\n`);
     await writeFile(`${target}.partial`, lines.sort().join(''), { flush: true });
     await rename(`${target}.partial`, target);
   });

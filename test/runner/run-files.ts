@@ -10,20 +10,27 @@ export async function runFiles(files: readonly string[], options: ProcessOptions
   if (files.length === 0 || options.stop.aborted) return [];
   const { results, filesEnded, fault } = await runProcess(files, options);
   if (fault === undefined) return results.map(requireTests);
-  const ended = results.slice(0, filesEnded).map(requireTests);
-  if (options.stop.aborted) return ended;
+  const finishedResults = results.slice(0, filesEnded).map(requireTests);
+  if (options.stop.aborted) return finishedResults;
   const culprit = results[filesEnded];
-  if (culprit === undefined) return await findCulprit(ended, fault, options);
-  const confirmed = await confirm(ended, options);
-  if (options.stop.aborted) return ended;
-  return [...confirmed, fail(culprit, fault), ...(await runFiles(files.slice(filesEnded + 1), options))];
+  if (culprit === undefined) return await findCulprit(finishedResults, fault, options);
+  const confirmed = await rerunPassedFiles(finishedResults, options);
+  if (options.stop.aborted) return finishedResults;
+  return [
+    ...confirmed,
+    addFailure(culprit, fault),
+    ...(await runFiles(files.slice(filesEnded + 1), options)),
+  ];
 }
 
 /** Late errors are reported only at the end of a process, so files that passed in one that was cut short run again. */
-async function confirm(results: readonly FileResult[], options: ProcessOptions): Promise<FileResult[]> {
+async function rerunPassedFiles(
+  results: readonly FileResult[],
+  options: ProcessOptions,
+): Promise<FileResult[]> {
   const passed = results.filter(({ failures }) => failures.length === 0).map(({ file }) => file);
-  const again = await runFiles(passed, options);
-  return results.map((result) => again.find(({ file }) => file === result.file) ?? result);
+  const rerunResults = await runFiles(passed, options);
+  return results.map((result) => rerunResults.find(({ file }) => file === result.file) ?? result);
 }
 
 /**
@@ -32,24 +39,24 @@ async function confirm(results: readonly FileResult[], options: ProcessOptions):
  */
 async function findCulprit(
   results: readonly FileResult[],
-  fault: unknown,
+  failure: unknown,
   options: ProcessOptions,
 ): Promise<FileResult[]> {
   const failed = new Map<string, FileResult>();
   for (const { file } of results) {
-    const [alone] = await runFiles([file], options);
-    if (alone?.failures.some(({ name }) => name === WHOLE_FILE)) failed.set(file, alone);
+    const [isolatedResult] = await runFiles([file], options);
+    if (isolatedResult?.failures.some(({ name }) => name === WHOLE_FILE)) failed.set(file, isolatedResult);
   }
   if (failed.size > 0) return results.map((result) => failed.get(result.file) ?? result);
   if (options.stop.aborted) return [];
-  return results.map((result) => fail(result, fault, 'the process that it shared with other files'));
+  return results.map((result) => addFailure(result, failure, 'the process that it shared with other files'));
 }
 
 function requireTests(result: FileResult): FileResult {
   const { passed, failures, skips } = result;
-  return passed + failures.length + skips.length > 0 ? result : fail(result, 'it holds no test');
+  return passed + failures.length + skips.length > 0 ? result : addFailure(result, 'it holds no test');
 }
 
-function fail(result: FileResult, error: unknown, name = WHOLE_FILE): FileResult {
+function addFailure(result: FileResult, error: unknown, name = WHOLE_FILE): FileResult {
   return { ...result, failures: [...result.failures, { name, error }] };
 }

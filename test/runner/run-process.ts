@@ -9,9 +9,9 @@ import type { FileResult } from './tally.ts';
  * The time limit for a test that does not set its own. A limit on the enclosing `describe` does not apply to its tests.
  * The longest tests take five minutes, and some machines are three times slower.
  */
-const TEST_LIMIT_MS = 900_000;
+const TEST_TIMEOUT_MS = 900_000;
 /** A file is stuck if it says nothing for longer than any test may take. */
-const SILENCE_MS = TEST_LIMIT_MS + 30_000;
+const IDLE_TIMEOUT_MS = TEST_TIMEOUT_MS + 30_000;
 
 /** If another test has failed too, this diagnostic is the only sign of an error thrown after its test ended. */
 const LATE_ERROR = /^Error: .* generated asynchronous activity after the test ended/su;
@@ -20,7 +20,8 @@ const PRELOAD = new URL('./preload.ts', import.meta.url).href;
 const SHARED_PROCESS = path.join(import.meta.dirname, 'shared-process.ts');
 
 /** Returns a module that sets the seed, because `run()` lacks an `env` option in some versions of Node.js 24. */
-const setSeed = (seed: number) => `data:text/javascript,process.env.COLONNADE_TEST_SEED=${Number(seed)}`;
+const buildSeedModule = (seed: number) =>
+  `data:text/javascript,process.env.COLONNADE_TEST_SEED=${Number(seed)}`;
 
 /** The subset of node:test events that the runner uses. */
 type RunEvent =
@@ -52,93 +53,94 @@ export async function runProcess(files: readonly string[], options: ProcessOptio
   const { root, stop, fileLimitMs, seed } = options;
   const isShared = files.length > 1;
   const entry = isShared ? SHARED_PROCESS : path.join(root, files[0] as string);
-  const watcher = watchProcess(entry, files, () => limit.refresh());
-  const ending = new AbortController();
-  const end = (reason: string) => {
+  const watcher = watchProcess(entry, files, () => fileTimer.refresh());
+  const controller = new AbortController();
+  const abort = (reason: string) => {
     watcher.kill(reason);
-    ending.abort();
+    controller.abort();
   };
-  using limit = setTimeout(
-    end,
+  using fileTimer = setTimeout(
+    abort,
     fileLimitMs,
     `it was stopped because it hadn't ended after ${fileLimitMs / 1000} s`,
   );
-  using silence = setTimeout(
-    end,
-    SILENCE_MS,
-    `it was stopped because nothing happened for ${SILENCE_MS / 1000} s`,
+  using idleTimer = setTimeout(
+    abort,
+    IDLE_TIMEOUT_MS,
+    `it was stopped because nothing happened for ${IDLE_TIMEOUT_MS / 1000} s`,
   );
-  using _interruption = addAbortListener(stop, () => end('it was interrupted'));
+  using _interruption = addAbortListener(stop, () => abort('it was interrupted'));
   try {
     const events = run({
       files: [entry],
       argv: isShared ? files : [],
       cwd: root,
       isolation: 'process',
-      signal: ending.signal,
+      signal: controller.signal,
       execArgv: [
-        `--test-timeout=${TEST_LIMIT_MS}`,
+        `--test-timeout=${TEST_TIMEOUT_MS}`,
         '--disable-warning=ExperimentalWarning',
-        ...(seed === undefined ? [] : [`--import=${setSeed(seed)}`]),
+        ...(seed === undefined ? [] : [`--import=${buildSeedModule(seed)}`]),
         `--import=${PRELOAD}`,
       ],
     });
     for await (const event of events) {
-      silence.refresh();
+      idleTimer.refresh();
       watcher.take(event);
     }
   } catch (error) {
-    end(`the test runner failed: ${String(error)}`);
+    abort(`the test runner failed: ${String(error)}`);
   }
   return watcher.outcome();
 }
 
 /** Divides the events, output and time of a process among its files. */
 function watchProcess(entry: string, files: readonly string[], onFileEnd: () => void) {
-  const parts = files.map((file) => ({
+  const fileStates = files.map((file) => ({
     file,
     tests: createCollector(file),
     output: '',
     durationMs: 0,
     processorMs: 0,
   }));
-  const running = () => parts[Math.min(filesEnded, parts.length - 1)] as (typeof parts)[number];
+  const getRunningFile = () =>
+    fileStates[Math.min(filesEnded, fileStates.length - 1)] as (typeof fileStates)[number];
   let filesEnded = 0;
   // Events and notes come through different pipes, so each keeps track of its own file.
-  let reporting = running();
+  let reportingFile = getRunningFile();
   let pid: number | undefined;
-  let charged = { atMs: performance.now(), processorMs: 0 };
-  let fault: unknown;
+  let checkpoint = { atMs: performance.now(), processorMs: 0 };
+  let failure: unknown;
   let hasSummary = false;
 
-  const charge = (processorMs = charged.processorMs) => {
+  const recordElapsed = (processorMs = checkpoint.processorMs) => {
     const atMs = performance.now();
-    running().durationMs += atMs - charged.atMs;
-    running().processorMs += processorMs - charged.processorMs;
-    charged = { atMs, processorMs };
+    getRunningFile().durationMs += atMs - checkpoint.atMs;
+    getRunningFile().processorMs += processorMs - checkpoint.processorMs;
+    checkpoint = { atMs, processorMs };
   };
-  const takeNote = (note: Note) => {
+  const handleNote = (note: Note) => {
     pid ??= note.pid;
     // A test may start a child with the same preload.
     if (note.pid !== pid) return;
-    charge(note.processorMs);
+    recordElapsed(note.processorMs);
     if (note.filesEnded === undefined) return;
     filesEnded = note.filesEnded;
     onFileEnd();
   };
-  const takeTest = (event: TestEvent) => {
+  const handleTestEvent = (event: TestEvent) => {
     const { name, nesting } = event.data;
     // node:test reports on the process as a whole under the name of its entry point.
     if (name === entry) {
-      if (event.type === 'test:fail' && isOwnFailure(event.data)) fault ??= event.data.details.error;
+      if (event.type === 'test:fail' && isOwnFailure(event.data)) failure ??= event.data.details.error;
       return;
     }
-    if (nesting === 0) reporting = parts.find(({ file }) => file === name) ?? reporting;
-    reporting.tests.take(event);
+    if (nesting === 0) reportingFile = fileStates.find(({ file }) => file === name) ?? reportingFile;
+    reportingFile.tests.take(event);
   };
-  const takeDiagnostic = ({ file, message }: EventData.TestDiagnostic) => {
-    if (file) reporting.output += `${message}\n`;
-    if (LATE_ERROR.test(message)) fault ??= message;
+  const handleDiagnostic = ({ file, message }: EventData.TestDiagnostic) => {
+    if (file) reportingFile.output += `${message}\n`;
+    if (LATE_ERROR.test(message)) failure ??= message;
   };
   return {
     take(event: RunEvent): void {
@@ -146,8 +148,8 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
         case 'test:stdout':
         case 'test:stderr': {
           const { notes, text } = takeNotes(event.data.message);
-          (event.type === 'test:stdout' ? reporting : running()).output += text;
-          for (const note of notes) takeNote(note);
+          (event.type === 'test:stdout' ? reportingFile : getRunningFile()).output += text;
+          for (const note of notes) handleNote(note);
           break;
         }
         case 'test:summary':
@@ -155,19 +157,19 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
           if (event.data.file) hasSummary = true;
           break;
         case 'test:diagnostic':
-          takeDiagnostic(event.data);
+          handleDiagnostic(event.data);
           break;
         case 'test:dequeue':
         case 'test:start':
         case 'test:pass':
         case 'test:fail':
-          takeTest(event);
+          handleTestEvent(event);
       }
     },
     /** Uses SIGKILL, because a test may handle SIGTERM. Servers and namespaces go away with the process. */
     kill(reason: string): void {
-      const last = running().tests.lastTest();
-      fault ??= last === undefined ? reason : `${reason}. The last test that it reported was "${last}"`;
+      const last = getRunningFile().tests.lastTest();
+      failure ??= last === undefined ? reason : `${reason}. The last test that it reported was "${last}"`;
       try {
         if (pid !== undefined) process.kill(pid, 'SIGKILL');
       } catch {
@@ -175,17 +177,17 @@ function watchProcess(entry: string, files: readonly string[], onFileEnd: () => 
       }
     },
     outcome(): ProcessOutcome {
-      charge();
-      const results = parts.map(({ tests, processorMs, ...rest }) => ({
+      recordElapsed();
+      const results = fileStates.map(({ tests, processorMs, ...rest }) => ({
         ...rest,
         ...tests.result(),
-        processorMs: charged.processorMs === 0 ? undefined : processorMs,
+        processorMs: checkpoint.processorMs === 0 ? undefined : processorMs,
       }));
       const isComplete = hasSummary && (files.length === 1 || filesEnded === files.length);
       return {
         results,
         filesEnded,
-        fault: fault ?? (isComplete ? undefined : 'it ended before its tests did'),
+        fault: failure ?? (isComplete ? undefined : 'it ended before its tests did'),
       };
     },
   };

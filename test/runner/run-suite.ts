@@ -25,14 +25,14 @@ export type Servers = {
 };
 
 /** The exit code of a run in which nothing failed, but the budget left files out. */
-const UNFINISHED = 2;
+const EXIT_UNFINISHED = 2;
 const STOP_GRACE_MS = 10_000;
 
 /** A file that takes longer than this is considered hung. Each limit leaves room for a slow and busy machine. */
-const FILE_LIMIT_MINUTES: Record<Suite, number> = { everyday: 5, long: 40, soak: 180 };
+const FILE_TIMEOUT_MINUTES: Record<Suite, number> = { everyday: 5, long: 40, soak: 180 };
 
 const requireAll = process.env.COLONNADE_REQUIRE_ALL === '1';
-const givenSeed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
+const explicitSeed = process.env.COLONNADE_TEST_SEED ?? process.env.FUZZ_SEED;
 const report: Report = (text) => console.error(`colonnade: ${text}`);
 const tally = emptyTally();
 const stopping = new AbortController();
@@ -40,11 +40,11 @@ let crashed = 0;
 let hasNothingToDo = false;
 
 /** Runs the tests that the command line asks for, and sets the exit code. */
-export async function runSuite(root: string, servers: Servers): Promise<void> {
+export async function runSuite(root: string, setup: Servers): Promise<void> {
   if (process.argv.includes('--help')) return void process.stdout.write(usage);
-  countOnExit();
+  printCountOnExit();
   const start = Date.now();
-  const machineUse = watchMachine();
+  const readCpuUsage = watchMachine();
   const { options, seed, batches, group, alreadyPassed, failingSeedOf, secondsOf, simulatesHosts } =
     await readCommandLine(root).catch((error: Error) => {
       console.error(error.message);
@@ -55,30 +55,32 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   hasNothingToDo = files.length === 0 && (alreadyPassed > 0 || options.shard.index > 1);
   if (files.length === 0) return;
   const record = options.record ? await startRecording(root, options.suite, report) : undefined;
-  const waitsForBuild = await servers.prepare(files, report);
+  const waitsForBuild = await setup.prepare(files, report);
   startFilesInOwnSessions();
 
   const stop = stopping.signal;
-  const secondsOfAll = (members: readonly string[]) =>
+  const estimateGroupSeconds = (members: readonly string[]) =>
     members.reduce((sum, file) => sum + secondsOf(file), 0);
-  let started = 0;
+  let startedCount = 0;
   // The first file always starts, so that even a small budget makes progress.
   const fitsBudget = (members: readonly string[]) =>
-    started === 0 || (Date.now() - start) / 1000 + secondsOfAll(members) <= options.budgetSeconds;
+    startedCount === 0 ||
+    (Date.now() - start) / 1000 + estimateGroupSeconds(members) <= options.budgetSeconds;
   const runAndPrint = async (members: readonly string[]) => {
     const [file = ''] = members;
     if (!fitsBudget(members)) return;
-    started += members.length;
+    startedCount += members.length;
     // A first installation doesn't count against the file's time limit.
     while (members.some(waitsForBuild) && !stop.aborted) await delay(200);
     // A fresh seed would probably miss the failing case, and that pass would replace the failure.
-    const ownSeed = givenSeed === undefined ? failingSeedOf(file) : undefined;
-    if (ownSeed !== undefined) console.log(`seed ${ownSeed} for ${file}, which has not passed with it yet`);
-    const fileLimitMs = FILE_LIMIT_MINUTES[suiteOf(file, options.suite)] * 60_000;
-    const results = await runFiles(members, { root, stop, fileLimitMs, seed: ownSeed });
+    const failingSeed = explicitSeed === undefined ? failingSeedOf(file) : undefined;
+    if (failingSeed !== undefined)
+      console.log(`seed ${failingSeed} for ${file}, which has not passed with it yet`);
+    const fileTimeoutMs = FILE_TIMEOUT_MINUTES[suiteOf(file, options.suite)] * 60_000;
+    const results = await runFiles(members, { root, stop, fileLimitMs: fileTimeoutMs, seed: failingSeed });
     for (const result of results) {
       // An interrupted process may have had a failure still to report, so its files keep their earlier results.
-      if (!stop.aborted) await record?.(result, ownSeed ?? seed);
+      if (!stop.aborted) await record?.(result, failingSeed ?? seed);
       addResult(tally, result);
       printFile(result, `${tally.results.length}/${files.length}`, requireAll);
     }
@@ -88,29 +90,31 @@ export async function runSuite(root: string, servers: Servers): Promise<void> {
   for (const batch of batches) {
     const groups = group(batch);
     if (stop.aborted || !groups.some(fitsBudget)) continue;
-    await using _shared = await servers.share(batch, report);
+    await using _shared = await setup.share(batch, report);
     await runConcurrently(groups, runAndPrint, stop, {
-      secondsOf: secondsOfAll,
+      secondsOf: estimateGroupSeconds,
       simulatesHosts: (members) => members.some(simulatesHosts),
       waitsForBuild: (members) => members.some(waitsForBuild),
     });
   }
   printSlowest(tally);
-  printMachineUse(machineUse(), testsStart - start);
+  printMachineUse(readCpuUsage(), testsStart - start);
   printSummary(tally, requireAll, Date.now() - testsStart);
-  if (started === files.length) return;
-  const next = record ? ` To continue, use ${options.missing ? '--missing' : '--resume'}.` : '';
-  console.log(`unfinished: ${files.length - started} of ${files.length} files did not start.${next}`);
-  process.exitCode = UNFINISHED;
+  if (startedCount === files.length) return;
+  const resumeHint = record ? ` To continue, use ${options.missing ? '--missing' : '--resume'}.` : '';
+  console.log(
+    `unfinished: ${files.length - startedCount} of ${files.length} files did not start.${resumeHint}`,
+  );
+  process.exitCode = EXIT_UNFINISHED;
 }
 
 /** Prints the final count however the process exits. A run that finds no tests counts as a failure. */
-function countOnExit(): void {
+function printCountOnExit(): void {
   process.on('exit', () => {
     const failed = crashed + failedCount(tally, requireAll);
-    const nothing = passedCount(tally) + failed === 0 && !hasNothingToDo ? 1 : 0;
-    if (failed + nothing > 0) process.exitCode = 1;
-    writeSync(1, `${passedCount(tally)} passed, ${failed + nothing} failed\n`);
+    const emptyRunFailures = passedCount(tally) + failed === 0 && !hasNothingToDo ? 1 : 0;
+    if (failed + emptyRunFailures > 0) process.exitCode = 1;
+    writeSync(1, `${passedCount(tally)} passed, ${failed + emptyRunFailures} failed\n`);
   });
   process.on('uncaughtException', (error) => {
     console.error(error);
@@ -138,10 +142,10 @@ async function readCommandLine(root: string) {
 
 /** Returns the seed of the run. In the soak run, also passes it on to the test files. */
 function chooseSeed({ suite }: RunOptions): number {
-  if (givenSeed !== undefined && !/^\d+$/u.test(givenSeed))
+  if (explicitSeed !== undefined && !/^\d+$/u.test(explicitSeed))
     throw new Error('COLONNADE_TEST_SEED must be a whole number');
   if (suite !== 'soak') return usualSeed;
-  const seed = givenSeed ?? String(randomInt(1_000_000));
+  const seed = explicitSeed ?? String(randomInt(1_000_000));
   process.env.COLONNADE_TEST_SOAK = '1';
   process.env.COLONNADE_TEST_SEED = seed;
   console.log(`seed ${seed}: COLONNADE_TEST_SEED repeats the generated cases`);

@@ -13,12 +13,12 @@ const { NODE_TEST_CONTEXT, COLONNADE_REQUIRE_ALL, ...env } = process.env;
 type Result = Omit<FileResult, 'failures'> & { failures: [string, unknown][] };
 
 /** Returns the runner's results for test files with these sources, which share a process. */
-async function resultsOf(texts: readonly string[], limitMs = 300_000): Promise<Result[]> {
+async function runSources(sources: readonly string[], limitMs = 300_000): Promise<Result[]> {
   await using dir = await tempDir('runner');
-  const files = texts.map((_, index) => `${index}.test.mjs`);
+  const files = sources.map((_, index) => `${index}.test.mjs`);
   const imports = "import { after, beforeEach, describe, mock, test } from 'node:test';";
   for (const [index, file] of files.entries())
-    await writeFile(path.join(dir.path, file), imports + texts[index]);
+    await writeFile(path.join(dir.path, file), imports + sources[index]);
   const fixture = path.join(import.meta.dirname, 'fixtures', 'run-files.ts');
   const { stdout } = await promisify(execFile)(
     process.execPath,
@@ -28,14 +28,14 @@ async function resultsOf(texts: readonly string[], limitMs = 300_000): Promise<R
   return JSON.parse(stdout);
 }
 
-const resultOf = async (text: string) => (await resultsOf([text]))[0] as Result;
-const countsOf = (results: readonly Result[]) =>
+const runSource = async (text: string) => (await runSources([text]))[0] as Result;
+const toCounts = (results: readonly Result[]) =>
   results.map(({ passed, failures }) => [passed, failures.length]);
 const PASSES = "test('fine', () => {});";
 
 describe('the runner counts', { concurrency: 2 }, () => {
   it('tests but not their groups, and names a failure by its path', async () => {
-    const result = await resultOf(`
+    const result = await runSource(`
       test('one', () => console.log('said'));
       describe('group', () => { test('two', () => {}); test('three', () => { throw new Error('broken'); }); });
     `);
@@ -47,7 +47,7 @@ describe('the runner counts', { concurrency: 2 }, () => {
   it('the processor time of the processes that a file starts', {
     skip: process.platform !== 'linux',
   }, async () => {
-    const result = await resultOf(`
+    const result = await runSource(`
       import { execFileSync } from 'node:child_process';
       test('busy', () => void execFileSync(process.execPath, ['-e', 'while (process.cpuUsage().user < 3e5) JSON.stringify(Array(9999))']));
     `);
@@ -56,7 +56,7 @@ describe('the runner counts', { concurrency: 2 }, () => {
   });
 
   it('skipped and todo tests separately', async () => {
-    const result = await resultOf(
+    const result = await runSource(
       `test('a', { skip: 'no server' }, () => {}); test('b', { todo: 'soon' }, () => {});
        describe('c', { skip: 'no server' }, () => { test('d', () => {}); });`,
     );
@@ -69,7 +69,7 @@ describe('the runner counts', { concurrency: 2 }, () => {
     ]);
   });
 
-  const wrong = {
+  const brokenFiles = {
     'a file that throws while it loads': [`throw new Error('at load');`, 0],
     'a file without a test': ['', 0],
     'a file that ends itself before its tests have run': [
@@ -83,22 +83,22 @@ describe('the runner counts', { concurrency: 2 }, () => {
       2,
     ],
   } as const;
-  for (const [what, [text, passed]] of Object.entries(wrong)) {
-    it(`${what} as failed`, async () => {
-      const result = await resultOf(text);
+  for (const [label, [text, passed]] of Object.entries(brokenFiles)) {
+    it(`${label} as failed`, async () => {
+      const result = await runSource(text);
       assert.equal(result.failures.length, 1, JSON.stringify(result));
       assert.equal(result.passed, passed);
     });
 
-    it(`${what} as the only failure in a shared process`, async () => {
-      const [before, culprit, after] = countsOf(await resultsOf([PASSES, text, PASSES]));
+    it(`${label} as the only failure in a shared process`, async () => {
+      const [before, culprit, after] = toCounts(await runSources([PASSES, text, PASSES]));
       assert.deepEqual([before, culprit?.[1], after], [[1, 0], 1, [1, 0]]);
     });
   }
 });
 
 it('files that share a process keep their own hooks, mocks, results and output', async () => {
-  const results = await resultsOf([
+  const results = await runSources([
     `globalThis.seen = [];
      beforeEach(() => seen.push('each')); after(() => seen.push('after'));
      await new Promise((resolve) => setTimeout(resolve, 10));
@@ -117,17 +117,17 @@ it('files that share a process keep their own hooks, mocks, results and output',
   );
 });
 
-for (const [what, body] of Object.entries({ fails: "throw new Error('no')", exits: 'process.exit(0)' })) {
-  it(`a late error counts against its file even if a neighbor ${what}`, async () => {
+for (const [label, body] of Object.entries({ fails: "throw new Error('no')", exits: 'process.exit(0)' })) {
+  it(`a late error counts against its file even if a neighbor ${label}`, async () => {
     const late = `test('a', () => void setTimeout(() => { throw new Error('late'); }, 20));`;
-    const results = await resultsOf([late, PASSES, `test('b', () => { ${body}; });`]);
-    assert.deepEqual(countsOf(results).flat(), [1, 1, 1, 0, 0, 1]);
+    const results = await runSources([late, PASSES, `test('b', () => { ${body}; });`]);
+    assert.deepEqual(toCounts(results).flat(), [1, 1, 1, 0, 0, 1]);
   });
 }
 
 it('a test that waits for an unreferenced timer does not end the shared process', async () => {
   const waits = `test('a', () => new Promise((resolve) => setTimeout(resolve, 50).unref()));`;
-  assert.deepEqual(countsOf(await resultsOf([waits, PASSES])).flat(), [1, 0, 1, 0]);
+  assert.deepEqual(toCounts(await runSources([waits, PASSES])).flat(), [1, 0, 1, 0]);
 });
 
 describe('a hung file is stopped and named, and its neighbors still run', { concurrency: true }, () => {
@@ -136,10 +136,10 @@ describe('a hung file is stopped and named, and its neighbors still run', { conc
     'blocks and ignores SIGTERM': `process.on('SIGTERM', () => {}); Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);`,
     'leaves a timer running': `test('leaks', () => void setInterval(() => {}, 1000));`,
   };
-  for (const [what, text] of Object.entries(hangs)) {
-    it(`if it ${what}`, async () => {
-      const results = await resultsOf([PASSES, text, PASSES], 15_000);
-      const [before, culprit, after] = countsOf(results);
+  for (const [label, text] of Object.entries(hangs)) {
+    it(`if it ${label}`, async () => {
+      const results = await runSources([PASSES, text, PASSES], 15_000);
+      const [before, culprit, after] = toCounts(results);
       assert.deepEqual([before, culprit?.[1], after], [[1, 0], 1, [1, 0]]);
       assert.match(String(results[1]?.failures[0]), /hadn't ended after 15 s/u);
     });

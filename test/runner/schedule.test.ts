@@ -5,15 +5,19 @@ import { setImmediate } from 'node:timers/promises';
 import { type Forecast, runConcurrently } from './schedule.ts';
 
 const FILES = Array.from({ length: 10 * availableParallelism() }, (_, i) => `${i}.test.ts`);
-const ALIKE: Forecast = { secondsOf: () => 1, simulatesHosts: () => false, waitsForBuild: () => false };
+const UNIFORM_FORECAST: Forecast = {
+  secondsOf: () => 1,
+  simulatesHosts: () => false,
+  waitsForBuild: () => false,
+};
 
-async function startOrder(forecast: Partial<Forecast>): Promise<string[]> {
+async function recordStartOrder(forecast: Partial<Forecast>): Promise<string[]> {
   const started: string[] = [];
   const run = async (file: string) => {
     started.push(file);
     await setImmediate();
   };
-  await runConcurrently(FILES, run, new AbortController().signal, { ...ALIKE, ...forecast });
+  await runConcurrently(FILES, run, new AbortController().signal, { ...UNIFORM_FORECAST, ...forecast });
   return started;
 }
 
@@ -23,7 +27,7 @@ test('every file runs once, and the run ends only after the last of them', async
     await setImmediate();
     ended.push(file);
   };
-  await runConcurrently(FILES, run, new AbortController().signal, ALIKE);
+  await runConcurrently(FILES, run, new AbortController().signal, UNIFORM_FORECAST);
   assert.deepEqual(ended, FILES);
 });
 
@@ -34,17 +38,17 @@ test('no further file starts after a stop', async () => {
     started.push(file);
     stop.abort();
   };
-  await runConcurrently(FILES, run, stop.signal, ALIKE);
+  await runConcurrently(FILES, run, stop.signal, UNIFORM_FORECAST);
   assert.deepEqual(started, FILES.slice(0, 1));
 });
 
 test('the longest files start first', async () => {
-  const secondsOf = (file: string) => FILES.indexOf(file) / FILES.length;
-  assert.deepEqual(await startOrder({ secondsOf }), FILES.toReversed());
+  const estimateSeconds = (file: string) => FILES.indexOf(file) / FILES.length;
+  assert.deepEqual(await recordStartOrder({ secondsOf: estimateSeconds }), FILES.toReversed());
 });
 
 test('a file that would wait for a build starts last', async () => {
-  assert.deepEqual(await startOrder({ waitsForBuild: (file) => file === FILES[0] }), [
+  assert.deepEqual(await recordStartOrder({ waitsForBuild: (file) => file === FILES[0] }), [
     ...FILES.slice(1),
     FILES[0],
   ]);
@@ -52,15 +56,18 @@ test('a file that would wait for a build starts last', async () => {
 
 test('once each core has a heavy file, a light one starts next', async () => {
   const cores = Math.max(2, availableParallelism());
-  const started = await startOrder({ secondsOf: (file) => (file === FILES.at(-1) ? 1 : 600) });
+  const started = await recordStartOrder({ secondsOf: (file) => (file === FILES.at(-1) ? 1 : 600) });
   assert.equal(started[cores], FILES.at(-1));
 });
 
 test('simulated hosts take the place of two heavy files, and wait for every build', async () => {
   const cores = Math.max(2, availableParallelism());
-  const secondsOf = (file: string) => (file === FILES.at(-1) ? 1 : 600);
+  const estimateSeconds = (file: string) => (file === FILES.at(-1) ? 1 : 600);
   const simulatesHosts = (file: string) => file === FILES[0];
-  assert.equal((await startOrder({ secondsOf, simulatesHosts }))[cores - 1], FILES.at(-1));
-  const started = await startOrder({ simulatesHosts, waitsForBuild: (file) => file === FILES[1] });
+  assert.equal(
+    (await recordStartOrder({ secondsOf: estimateSeconds, simulatesHosts }))[cores - 1],
+    FILES.at(-1),
+  );
+  const started = await recordStartOrder({ simulatesHosts, waitsForBuild: (file) => file === FILES[1] });
   assert.deepEqual(started.slice(-2), FILES.slice(0, 2));
 });

@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
 import { watchMachine } from './machine.ts';
 
-const WATCH_MS = 500;
+const SAMPLE_MS = 500;
 /** Start another file when the running ones leave at least this fraction of a core idle. */
 const SPARE_CORES = 0.25;
 /** Cap the number of files, because those that are waiting now may all need the CPU later. */
@@ -34,15 +34,15 @@ export async function runConcurrently<File>(
   const cores = Math.max(2, availableParallelism());
   const queue = longestFirst(files, secondsOf);
   const running = new Map<File, Promise<void>>();
-  const coresOf = (file: File) => (simulatesHosts(file) ? 2 : Number(secondsOf(file) >= HEAVY_SECONDS));
+  const estimateCores = (file: File) => (simulatesHosts(file) ? 2 : Number(secondsOf(file) >= HEAVY_SECONDS));
   // Simulated hosts have no CPU time to spare for a compiler.
   const isReady = (file: File) => !(simulatesHosts(file) ? queue.some(waitsForBuild) : waitsForBuild(file));
   const findSuitable = () => {
-    const taken = [...running.keys()].reduce((sum, file) => sum + coresOf(file), 0);
+    const usedCores = [...running.keys()].reduce((sum, file) => sum + estimateCores(file), 0);
     // Heavy files keep their order, or else one that needs two cores would never find them free.
-    const heavy = queue.find((file) => coresOf(file) > 0 && isReady(file));
-    if (heavy !== undefined && taken + coresOf(heavy) <= cores) return heavy;
-    return queue.find((file) => coresOf(file) === 0 && isReady(file));
+    const heavy = queue.find((file) => estimateCores(file) > 0 && isReady(file));
+    if (heavy !== undefined && usedCores + estimateCores(heavy) <= cores) return heavy;
+    return queue.find((file) => estimateCores(file) === 0 && isReady(file));
   };
   while (queue.length > 0) {
     // The idle measurement restarts whenever a file ends, so it misses the pauses of short files. The extra file fills
@@ -63,8 +63,11 @@ export async function runConcurrently<File>(
   await Promise.all(running.values());
 }
 
-export function longestFirst<File>(files: readonly File[], secondsOf: Forecast<File>['secondsOf']): File[] {
-  return files.toSorted((a, b) => secondsOf(b) - secondsOf(a));
+export function longestFirst<File>(
+  files: readonly File[],
+  estimateSeconds: Forecast<File>['secondsOf'],
+): File[] {
+  return files.toSorted((a, b) => estimateSeconds(b) - estimateSeconds(a));
 }
 
 /**
@@ -72,7 +75,7 @@ export function longestFirst<File>(files: readonly File[], secondsOf: Forecast<F
  * @returns the average number of idle cores
  */
 async function countIdleCores(): Promise<number> {
-  const [use, beganMs] = [watchMachine(), performance.now()];
-  await delay(WATCH_MS);
-  return use().idleMs / (performance.now() - beganMs);
+  const [readCpuUsage, startedMs] = [watchMachine(), performance.now()];
+  await delay(SAMPLE_MS);
+  return readCpuUsage().idleMs / (performance.now() - startedMs);
 }

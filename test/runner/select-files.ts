@@ -20,7 +20,9 @@ const isServerChoice = (importer: string, file: string) =>
 
 /** Whether a file has variations, generated cases or a seed, either itself or in anything that it imports. */
 function doesMoreInSoak(modules: Modules, file: string): boolean {
-  return modules.loadedBy([file], isServerChoice).some((one) => READS_SOAK_SETTING.test(modules.textOf(one)));
+  return modules
+    .loadedBy([file], isServerChoice)
+    .some((loadedFile) => READS_SOAK_SETTING.test(modules.textOf(loadedFile)));
 }
 
 /** Whether a soak file of the same name imports this one, and so already runs it in full. */
@@ -38,37 +40,37 @@ export async function selectFiles(
   root: string,
   { paths, suite }: Pick<RunOptions, 'paths' | 'suite'>,
 ): Promise<string[]> {
-  const all = new Set<string>();
+  const allFiles = new Set<string>();
   for (const folder of TEST_FOLDERS) {
-    const found = await Array.fromAsync(
+    const folderFiles = await Array.fromAsync(
       glob(`${folder}/**/*.test.ts`, { cwd: root, exclude: (name) => name === 'node_modules' }),
     );
-    for (const file of found.sort()) all.add(file);
+    for (const file of folderFiles.sort()) allFiles.add(file);
   }
   const isNamed = (file: string) => paths.some((name) => path.resolve(root, name) === path.join(root, file));
   const modules = readModules(root);
-  const belongs = {
+  const suiteFilters = {
     everyday: (file: string) => (isSoak(file) ? isNamed(file) : !isLong(file) || paths.length > 0),
     long: isLong,
     soak: (file: string) =>
       isSoak(file) || (doesMoreInSoak(modules, file) && (isNamed(file) || !hasSoakWrapper(modules, file))),
   };
-  const candidates = [...all].filter(belongs[suite]);
+  const candidates = [...allFiles].filter(suiteFilters[suite]);
   if (paths.length === 0) return candidates;
-  const chosen = new Set<string>();
+  const selected = new Set<string>();
   for (const name of paths) {
-    const matching = await match(root, candidates, name);
+    const matching = await matchFiles(root, candidates, name);
     if (matching.length === 0)
       throw new Error(`no ${suite === 'everyday' ? 'test' : `${suite} test`} file matches "${name}"`);
-    for (const file of matching) chosen.add(file);
+    for (const file of matching) selected.add(file);
   }
-  return candidates.filter((file) => chosen.has(file));
+  return candidates.filter((file) => selected.has(file));
 }
 
-async function match(root: string, all: readonly string[], name: string): Promise<string[]> {
+async function matchFiles(root: string, files: readonly string[], name: string): Promise<string[]> {
   const relative = path.relative(root, path.resolve(root, name));
   const info = await stat(path.join(root, relative)).catch(() => undefined);
-  if (info?.isFile()) return all.filter((file) => file === relative);
-  if (info?.isDirectory()) return all.filter((file) => file.startsWith(relative ? `${relative}/` : ''));
-  return all.filter((file) => file.includes(name) || path.matchesGlob(file, name));
+  if (info?.isFile()) return files.filter((file) => file === relative);
+  if (info?.isDirectory()) return files.filter((file) => file.startsWith(relative ? `${relative}/` : ''));
+  return files.filter((file) => file.includes(name) || path.matchesGlob(file, name));
 }

@@ -19,16 +19,16 @@ export async function shareMongo(
   if (!texts.some((text) => text.includes('mongoForTests('))) return undefined;
   try {
     // Three members would triple every write, so only the soak run uses three, with the slower build.
-    const set = await startReplicaSet(
+    const replicaSet = await startReplicaSet(
       process.env.COLONNADE_TEST_SOAK === '1' || files.some(isSoak)
         ? { members: 3, build: 'mongodb8' }
         : { members: 1 },
     );
-    process.env.MONGODB_URL = set.url;
+    process.env.MONGODB_URL = replicaSet.url;
     return {
       async [Symbol.asyncDispose]() {
         delete process.env.MONGODB_URL;
-        await set[Symbol.asyncDispose]();
+        await replicaSet[Symbol.asyncDispose]();
       },
     };
   } catch (error) {

@@ -38,12 +38,12 @@ export function startThreadsCheaply(bundles: string, libraries: string): void {
  */
 function borrowWriter(hostFile: string, options: unknown): MessagePort {
   const host = idleHosts.pop() ?? new RealWorker(hostFile, { execArgv: [] });
-  const { port1: ours, port2: theirs } = new MessageChannel();
+  const { port1: localPort, port2: workerPort } = new MessageChannel();
   host.unref();
-  host.postMessage([theirs, options], [theirs]);
-  ours.once('close', () => {
+  host.postMessage([workerPort, options], [workerPort]);
+  localPort.once('close', () => {
     idleHosts.push(host);
-    ours.emit('exit', 0);
+    localPort.emit('exit', 0);
   });
-  return ours;
+  return localPort;
 }

@@ -17,25 +17,25 @@ import { type SaltBoxWorld, startSaltBoxWorld } from './world.ts';
 describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
   let world: SaltBoxWorld;
   let channel: Channel;
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   before(async () => {
-    channel = owned.use(await startChannel());
-    world = owned.use(await startSaltBoxWorld({ mergers: 2, env: channel.env }));
+    channel = resources.use(await startChannel());
+    world = resources.use(await startSaltBoxWorld({ mergers: 2, env: channel.env }));
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   /** @returns everything that the command printed */
-  async function adopt(code: number, ...words: string[]): Promise<string> {
-    const { stdout, stderr, code: found } = await world.cli.pipe(['adopt', ...words]);
-    const said = stdout + stderr;
-    assert.equal(found, code, said);
-    assert.ok(!said.includes(SECRET_MARK) && !said.includes(SALT_BOX_KEY), said);
-    return said;
+  async function adopt(code: number, ...args: string[]): Promise<string> {
+    const { stdout, stderr, code: exitCode } = await world.cli.pipe(['adopt', ...args]);
+    const output = stdout + stderr;
+    assert.equal(exitCode, code, output);
+    assert.ok(!output.includes(SECRET_MARK) && !output.includes(SALT_BOX_KEY), output);
+    return output;
   }
-  const json = async (...words: string[]) => JSON.parse((await world.cli.pipe([...words, '--json'])).stdout);
-  const clock = async () => (await world.colonnade.api.stream('GET', '/changes?once=true')).text();
-  const hashOf = async (db: Db) => (await db.command({ dbHash: 1 })).md5;
-  const rootPillar = (name: string, value: unknown, more: object = {}) => ({
+  const runJson = async (...args: string[]) => JSON.parse((await world.cli.pipe([...args, '--json'])).stdout);
+  const readClock = async () => (await world.colonnade.api.stream('GET', '/changes?once=true')).text();
+  const hashDatabase = async (db: Db) => (await db.command({ dbHash: 1 })).md5;
+  const rootPillar = (name: string, value: unknown, overrides: object = {}) => ({
     name,
     value,
     is_secret: false,
@@ -45,9 +45,9 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     created_by: { sub: AUTHOR },
     created: new Date(0),
     modified: new Date(0),
-    ...more,
+    ...overrides,
   });
-  async function databaseWith(...pillars: object[]) {
+  async function createDatabase(...pillars: object[]) {
     const database = world.freshDatabase();
     await database.db
       .collection('minion_collections')
@@ -58,65 +58,70 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
 
   test('every minion gets what Salt.Box gave it, and a second run changes nothing', async () => {
     const { saltBox, key, colonnade } = world;
-    const [empty, source] = [await clock(), await hashOf(saltBox.db)];
+    const [empty, source] = [await readClock(), await hashDatabase(saltBox.db)];
     const plan = await adopt(0, ...saltBox.from, ...key, '--dry-run');
     assert.match(plan, /pillars: 18 new/u);
     assert.match(plan, /left out: pillar minion_id:gone;master:m1 motd \(\w{24}\): its minion was deleted/u);
     assert.match(plan, /memberships are a snapshot/u);
     assert.match(await adopt(2, ...saltBox.from, ...key), /add --yes/u);
-    assert.equal(await clock(), empty);
+    assert.equal(await readClock(), empty);
 
-    const done = await world.adopt('--confirm', /--confirm (\w+)/u.exec(plan)?.[1] ?? '', '--reason', 'move');
-    assert.equal(done.code, 0, done.stderr);
-    assert.ok(!(done.stdout + done.stderr).includes(SECRET_MARK));
-    assert.equal(await hashOf(saltBox.db), source);
+    const result = await world.adopt(
+      '--confirm',
+      /--confirm (\w+)/u.exec(plan)?.[1] ?? '',
+      '--reason',
+      'move',
+    );
+    assert.equal(result.code, 0, result.stderr);
+    assert.ok(!(result.stdout + result.stderr).includes(SECRET_MARK));
+    assert.equal(await hashDatabase(saltBox.db), source);
 
-    const adopted = await clock();
+    const adopted = await readClock();
     assert.match(await adopt(0, ...saltBox.from, ...key, '--yes'), /pillars: 0 new, 0 changed/u);
-    assert.equal(await clock(), adopted);
+    assert.equal(await readClock(), adopted);
 
     for (const master of MASTERS) {
       const credentials = await registerOrRenew(colonnade.api, master, []);
       await admitMaster(colonnade.stack.redis, credentials);
       const bridge = colonnade.bridge(credentials);
       for (const { minionId, pillarenv, pillar } of [...MERGED, ...MERGED_AUTO].filter(
-        (one) => one.master === master,
+        (candidate) => candidate.master === master,
       )) {
         // A merger that has just started may be too slow to fetch its keys.
         const reply = await waitFor('a merge', async () => {
-          const one = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
-          return one.ok || !one.error.code.endsWith('unavailable') ? one : undefined;
+          const attempt = await bridge.ask({ minionId, pillarenv, ttlMs: 10_000 });
+          return attempt.ok || !attempt.error.code.endsWith('unavailable') ? attempt : undefined;
         });
         assert.equal(reply.ok ? orderedText(reply.pillar) : reply.error.code, pillar, pillarenv);
       }
     }
-    const web = await json('collection', 'get', IDS.web);
+    const web = await runJson('collection', 'get', IDS.web);
     assert.deepEqual([web.name, web.parent_id, web.owner], ['Web servers', IDS.eu, AUTHOR]);
-    const twin: Value = { tgt_type: 'root', name: 'motd', value: 1n };
-    assert.equal((await colonnade.api.send('POST', '/pillars', twin)).status, 409);
-    assert.equal((await json('pillar', 'get', 'token', '--root')).is_secret, true);
+    const duplicate: Value = { tgt_type: 'root', name: 'motd', value: 1n };
+    assert.equal((await colonnade.api.send('POST', '/pillars', duplicate)).status, 409);
+    assert.equal((await runJson('pillar', 'get', 'token', '--root')).is_secret, true);
   });
 
   // This must run before the tests below, which add root pillars.
   testChannel(() => ({ world: world.colonnade, channel }));
 
   test('a later run replaces a secret only if Salt.Box has the newer one', async () => {
-    const { db, from } = await databaseWith(rootPillar('pin', `first ${SECRET_MARK}`, { is_secret: true }));
-    const revealed = async () => (await json('pillar', 'reveal', 'pin', '--root')).value;
+    const { db, from } = await createDatabase(rootPillar('pin', `first ${SECRET_MARK}`, { is_secret: true }));
+    const revealPin = async () => (await runJson('pillar', 'reveal', 'pin', '--root')).value;
     const change = (value: string, modified: Date) =>
       db.collection('pillars').updateOne({}, { $set: { value, modified } });
     await adopt(0, ...from, '--yes');
     await change(`older ${SECRET_MARK}`, new Date(1));
     assert.match(await adopt(0, ...from, '--yes'), /not replaced: pillar base pin/u);
-    assert.equal(await revealed(), `first ${SECRET_MARK}`);
+    assert.equal(await revealPin(), `first ${SECRET_MARK}`);
     await change(`newer ${SECRET_MARK}`, new Date('2999-01-01'));
     await adopt(0, ...from, '--yes');
-    assert.equal(await revealed(), `newer ${SECRET_MARK}`);
+    assert.equal(await revealPin(), `newer ${SECRET_MARK}`);
   });
 
   test('values that pillar-api or JSON rejects need --leave-out, and a query that cannot run is reported', async () => {
     const data = { $outline: '{}', $order: '1', '!!x': 1 };
-    const { db, from } = await databaseWith(
+    const { db, from } = await createDatabase(
       ...[rootPillar('fits', data), rootPillar('date', [new Date()]), rootPillar('nan', Number.NaN)],
       rootPillar('large', 'x'.repeat(300_000)),
     );
@@ -127,21 +132,21 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
       { title: 'Code', query: { $where: 'true' } },
       { title: 'Broken', query: { a: { $nope: 1 } } },
     ]);
-    const before = await clock();
-    const said = await adopt(8, ...from, '--dry-run');
-    assert.match(said, /does not fit: template Old .*exclusiveMinimum/u);
-    assert.match(said, /does not fit: pillar base large .*more than 262144/u);
-    assert.match(said, /"Code".*no members: its query runs code/u);
-    assert.match(said, /"Broken".*no members: MongoDB rejected its query/u);
+    const before = await readClock();
+    const output = await adopt(8, ...from, '--dry-run');
+    assert.match(output, /does not fit: template Old .*exclusiveMinimum/u);
+    assert.match(output, /does not fit: pillar base large .*more than 262144/u);
+    assert.match(output, /"Code".*no members: its query runs code/u);
+    assert.match(output, /"Broken".*no members: MongoDB rejected its query/u);
     assert.match(await adopt(7, ...from, '--yes'), /4 documents do not fit.*--leave-out/u);
-    assert.equal(await clock(), before);
-    const done = JSON.parse(await adopt(0, ...from, '--yes', '--leave-out', '--json'));
-    assert.deepEqual([done.import.counts.pillars.created, done.left_out.length], [1, 4]);
-    assert.deepEqual((await json('pillar', 'get', 'fits', '--root')).value, data);
+    assert.equal(await readClock(), before);
+    const result = JSON.parse(await adopt(0, ...from, '--yes', '--leave-out', '--json'));
+    assert.deepEqual([result.import.counts.pillars.created, result.left_out.length], [1, 4]);
+    assert.deepEqual((await runJson('pillar', 'get', 'fits', '--root')).value, data);
   });
 
   test('a collection gets the members that it had in Salt.Box, or a warning and those added by hand', async () => {
-    const { db, from } = await databaseWith(rootPillar('members', 1));
+    const { db, from } = await createDatabase(rootPillar('members', 1));
     await db.collection('master').insertOne({ master_id: 'm4', status: 'accepted' });
     await db.collection('minions').insertMany([
       { master: 'm4', minion_id: 'old', created: new Date('2020-01-01'), grains: { zone: 'dmz' } },
@@ -157,37 +162,40 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     const { insertedIds } = await db
       .collection('minion_collections')
       .insertMany(Object.entries(queries).map(([title, query]) => ({ title, query })));
-    const said = await adopt(0, ...from, '--yes');
-    const collectionsOf = async (minion: string) =>
-      new Set((await json('minion', 'get', 'm4', minion)).collections);
+    const output = await adopt(0, ...from, '--yes');
+    const fetchCollections = async (minion: string) =>
+      new Set((await runJson('minion', 'get', 'm4', minion)).collections);
     const [recent, earlier, unracked, inside = ''] = Object.values(insertedIds).map(String);
     const root = String((await db.collection('minion_collections').findOne({ slug: 'root' }))?._id);
-    assert.deepEqual(await collectionsOf('new'), new Set([root, recent, unracked]));
-    assert.deepEqual(await collectionsOf('old'), new Set([root, earlier, unracked]));
-    assert.match(said, /"Inside".*no members: its query uses "collection", which only Salt.Box/u);
-    assert.match(said, /"Untagged".*no members: its query uses "tags", which no minion has/u);
+    assert.deepEqual(await fetchCollections('new'), new Set([root, recent, unracked]));
+    assert.deepEqual(await fetchCollections('old'), new Set([root, earlier, unracked]));
+    assert.match(output, /"Inside".*no members: its query uses "collection", which only Salt.Box/u);
+    assert.match(output, /"Untagged".*no members: its query uses "tags", which no minion has/u);
 
-    await json('minion', 'add', 'm4', 'new', '--collection', inside);
-    const added = await clock();
+    await runJson('minion', 'add', 'm4', 'new', '--collection', inside);
+    const added = await readClock();
     await adopt(0, ...from, '--yes');
-    assert.deepEqual(await collectionsOf('new'), new Set([root, recent, unracked, inside]));
-    assert.deepEqual(await collectionsOf('old'), new Set([root, earlier, unracked]));
-    assert.equal(await clock(), added);
+    assert.deepEqual(await fetchCollections('new'), new Set([root, recent, unracked, inside]));
+    assert.deepEqual(await fetchCollections('old'), new Set([root, earlier, unracked]));
+    assert.equal(await readClock(), added);
   });
 
   test('a wrong or missing key adopts nothing, even with --leave-out', async () => {
     const { from } = world.saltBox;
-    const wrong = await privateFile(world.cli.dir, 'wrong.key', Buffer.alloc(32).toString('base64'));
-    const short = await privateFile(world.cli.dir, 'short.key', SECRET_MARK);
-    assert.match(await adopt(2, ...from, '--key-file', wrong, '-y', '--leave-out'), /5 secrets, and none/u);
-    assert.match(await adopt(2, ...from, '--key-file', short, '-y'), /32 bytes in base64/u);
+    const wrongKeyFile = await privateFile(world.cli.dir, 'wrong.key', Buffer.alloc(32).toString('base64'));
+    const shortKeyFile = await privateFile(world.cli.dir, 'short.key', SECRET_MARK);
+    assert.match(
+      await adopt(2, ...from, '--key-file', wrongKeyFile, '-y', '--leave-out'),
+      /5 secrets, and none/u,
+    );
+    assert.match(await adopt(2, ...from, '--key-file', shortKeyFile, '-y'), /32 bytes in base64/u);
     assert.match(await adopt(2, ...from, '-y', '--leave-out'), /5 secrets: pass .* --key-file/u);
   });
 
   test('records that the token may not write are not silently left out', async () => {
-    const { token } = await json('token', 'create', 'eve', '--role', 'editor');
+    const { token } = await runJson('token', 'create', 'eve', '--role', 'editor');
     const env = { COLONNADE_TOKEN_FILE: await privateFile(world.cli.dir, 'editor', token) };
-    const { db, from } = await databaseWith(rootPillar('of eve', 1));
+    const { db, from } = await createDatabase(rootPillar('of eve', 1));
     await db.collection('master').insertOne({ master_id: 'm9', status: 'accepted' });
     const { code, stderr } = await world.cli.pipe(['adopt', ...from, '-y', '--leave-out'], { env });
     assert.equal(code, 4, stderr);
@@ -199,16 +207,16 @@ describe('adopt --from', { skip: await skipWithoutMongo() }, () => {
     assert.match(await adopt(2, ...from, '-y'), /is empty or does not exist: check its name/u);
     await db.collection('orders').insertOne({});
     assert.match(await adopt(2, ...from, '-y'), /does not belong to Salt.Box/u);
-    assert.match(await adopt(7, ...(await databaseWith()).from, '-y'), /no pillar that can be adopted/u);
+    assert.match(await adopt(7, ...(await createDatabase()).from, '-y'), /no pillar that can be adopted/u);
   });
 
   test('the error for an unresponsive server names the server but not the password in its URL', async () => {
-    await using silent = createServer((socket) => socket.resume().on('error', () => {}));
-    await once(silent.listen(0, '127.0.0.1'), 'listening');
-    const place = `127.0.0.1:${(silent.address() as AddressInfo).port}/saltbox`;
-    assert.match(await adopt(6, '--from', `mongodb://${place}`), /--from: the database cannot be reached/u);
+    await using silentServer = createServer((socket) => socket.resume().on('error', () => {}));
+    await once(silentServer.listen(0, '127.0.0.1'), 'listening');
+    const address = `127.0.0.1:${(silentServer.address() as AddressInfo).port}/saltbox`;
+    assert.match(await adopt(6, '--from', `mongodb://${address}`), /--from: the database cannot be reached/u);
     for (const password of [SECRET_MARK, `1/x?${SECRET_MARK}`])
-      assert.match(await adopt(2, '--from', `mongodb://ann:${password}@${place}`), /contains a user name/u);
+      assert.match(await adopt(2, '--from', `mongodb://ann:${password}@${address}`), /contains a user name/u);
   });
 
   test('--store points to --from, and fails if it adopts nothing', async () => {

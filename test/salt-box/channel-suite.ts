@@ -19,33 +19,33 @@ const REQUESTS = MERGED.map(({ master, minionId, pillarenv }) => ({
   minion_id: minionId,
   pillarenv,
 }));
-const ANSWERS = MERGED.map(({ master, pillar }) => ({ master, pillars: pillar, error: null }));
+const REPLIES = MERGED.map(({ master, pillar }) => ({ master, pillars: pillar, error: null }));
 /** This minion's pillar has secrets, so its merge waits for crypto-kms. */
 const WEB_1: PillarQuery = { master: 'm1', minion_id: 'web-1', pillarenv: 'base' };
-const [OF_WEB_1] = ANSWERS;
+const [WEB_1_REPLY] = REPLIES;
 
-const MESSAGES = 'merger_salt_box_messages_total';
+const MESSAGES_METRIC = 'merger_salt_box_messages_total';
 
 /** The errors of a merger that ran out of time. */
 const TOO_SLOW = /^(?:unavailable|kms_unavailable|expired|overloaded): /u;
 
-const isInTime = (answer: Answer | null | undefined): answer is Answer =>
-  Boolean(answer) && !TOO_SLOW.test(answer?.error ?? '');
+const isInTime = (reply: Answer | null | undefined): reply is Answer =>
+  Boolean(reply) && !TOO_SLOW.test(reply?.error ?? '');
 
 /**
  * Repeats an attempt until it returns a result. Mergers have only 2.5 seconds, which a busy machine can miss, and such
  * an attempt proves nothing. Unlike in `waitFor`, an exception fails the test immediately.
  */
-async function repeat<T>(what: string, attempt: () => Promise<T | undefined | false>): Promise<T> {
+async function retry<T>(description: string, attempt: () => Promise<T | undefined | false>): Promise<T> {
   for (const deadline = Date.now() + 120_000; Date.now() < deadline; await delay(250)) {
     const result = await attempt();
     if (result) return result;
   }
-  return assert.fail(`no attempt gave ${what}`);
+  return assert.fail(`no attempt gave ${description}`);
 }
 
 /** Sums the series of a counter whose labels contain `label`. */
-async function count(mergers: readonly ServiceProcess[], metric: string, label = ''): Promise<number> {
+async function sumCounter(mergers: readonly ServiceProcess[], metric: string, label = ''): Promise<number> {
   const texts = await Promise.all(mergers.map(async ({ url }) => (await fetch(`${url}/metrics`)).text()));
   return texts
     .flatMap((text) => text.split('\n'))
@@ -58,17 +58,17 @@ async function pause(service: ServiceProcess): Promise<AsyncDisposable> {
   return { [Symbol.asyncDispose]: () => service.kill('SIGCONT') };
 }
 
-async function checkOf({ url }: ServiceProcess) {
-  const answer = await fetch(`${url}/readyz`);
-  const { checks } = (await answer.json()) as { checks: { name: string; ok: boolean; reason?: string }[] };
-  return { status: answer.status, ...checks.find(({ name }) => name === 'salt-box') };
+async function fetchReadiness({ url }: ServiceProcess) {
+  const response = await fetch(`${url}/readyz`);
+  const { checks } = (await response.json()) as { checks: { name: string; ok: boolean; reason?: string }[] };
+  return { status: response.status, ...checks.find(({ name }) => name === 'salt-box') };
 }
 
 /**
  * Tests Salt.Box's master module against a stack that has adopted the test database. Its two mergers must run with
  * `channel.env`.
  */
-export function testChannel(get: () => { world: TestStack; channel: Channel }): void {
+export function testChannel(getContext: () => { world: TestStack; channel: Channel }): void {
   describe("Salt.Box's channel", () => {
     let world: TestStack;
     let channel: Channel;
@@ -78,79 +78,84 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       const { value } = await world.api.call('POST', `/masters/${master}/tokens`, {});
       return toPlain(value ?? null) as { token: string; jti: string };
     };
-    const untilSubscribed = () =>
-      waitFor('both mergers', async () => (await Promise.all(mergers.map(checkOf))).every(({ ok }) => ok));
+    const waitUntilSubscribed = () =>
+      waitFor('both mergers', async () =>
+        (await Promise.all(mergers.map(fetchReadiness))).every(({ ok }) => ok),
+      );
     /**
      * Waits until the mergers have finished with the messages that `send` publishes. The test fails if a message gets
      * two replies.
      * @returns undefined if a merger missed a message, which happens while it reconnects
      */
-    const settled = async <T>(messages: number, send: (replyChannels: string[]) => Promise<T>) => {
-      await untilSubscribed();
-      using heard = await overhear(channel);
-      const earlier = new Map<ServiceProcess, number>();
-      for (const one of mergers) earlier.set(one, await count([one], MESSAGES));
-      const result = await send(heard.requests);
-      const hasFinished = async (one: ServiceProcess) =>
-        (await count([one], MESSAGES)) >= Number(earlier.get(one)) + messages;
+    const sendAndSettle = async <T>(messages: number, send: (replyChannels: string[]) => Promise<T>) => {
+      await waitUntilSubscribed();
+      using spy = await overhear(channel);
+      const previousCounts = new Map<ServiceProcess, number>();
+      for (const merger of mergers) previousCounts.set(merger, await sumCounter([merger], MESSAGES_METRIC));
+      const result = await send(spy.requests);
+      const hasFinished = async (merger: ServiceProcess) =>
+        (await sumCounter([merger], MESSAGES_METRIC)) >= Number(previousCounts.get(merger)) + messages;
       const isSettled = await waitFor(
         'the mergers to finish',
         async () => (await Promise.all(mergers.map(hasFinished))).every(Boolean),
         { limitMs: 15_000 },
       ).catch(() => false);
-      const replies = await heard.countReplies();
+      const replies = await spy.countReplies();
       assert.ok(Math.max(...replies) <= 1, `replies to each request: ${replies}`);
       return isSettled ? { result, replies } : undefined;
     };
     const askOnce = async (...requests: readonly PillarQuery[]) =>
-      (await settled(requests.length, () => channel.ask(...requests)))?.result ?? [];
+      (await sendAndSettle(requests.length, () => channel.ask(...requests)))?.result ?? [];
     /** Sends the requests concurrently. A request whose reply is late or missing is retried on its own. */
     const ask = async (...requests: readonly PillarQuery[]) => {
-      const first = await askOnce(...requests);
-      const answers: Answer[] = [];
+      const firstReplies = await askOnce(...requests);
+      const replies: Answer[] = [];
       for (const [index, request] of requests.entries()) {
-        const again = async () => (await askOnce(request)).find(isInTime);
-        const answer = first[index];
-        answers.push(
-          isInTime(answer) ? answer : await repeat(`a reply to ${JSON.stringify(request)}`, again),
+        const askAgain = async () => (await askOnce(request)).find(isInTime);
+        const reply = firstReplies[index];
+        replies.push(
+          isInTime(reply) ? reply : await retry(`a reply to ${JSON.stringify(request)}`, askAgain),
         );
       }
-      return answers;
+      return replies;
     };
-    const errorOf = async (request: PillarQuery) => (await ask(request))[0]?.error ?? '';
+    const fetchError = async (request: PillarQuery) => (await ask(request))[0]?.error ?? '';
     const setMaster = (id: string, fields: object) =>
       world.api.call('PUT', `/masters/${id}`, fromPlain({ envs: [], ...fields }), { 'if-match': '*' });
     /** Returns the holder of a request's claim, and when the claim expires. */
-    const claimOf = async (replyTo = '') => {
+    const readClaim = async (replyTo = '') => {
       const key = `colonnade:salt-box:${replyTo}`;
-      const [[, holder] = [], [, end] = []] =
+      const [[, holder] = [], [, expiry] = []] =
         (await channel.admin.multi().get(key).pexpiretime(key).exec()) ?? [];
-      return { holder: String(holder), end };
+      return { holder: String(holder), end: expiry };
     };
-    /** Requests `WEB_1`, and calls `look` until it returns true or the master stops waiting. */
-    const askAndWatch = async (look: (claim: Awaited<ReturnType<typeof claimOf>>) => Promise<boolean>) => {
-      const attempt = await settled(1, async (replyChannels) => {
+    /** Requests `WEB_1`, and calls `inspectClaim` until it returns true or the master stops waiting. */
+    const askAndWatch = async (
+      inspectClaim: (claim: Awaited<ReturnType<typeof readClaim>>) => Promise<boolean>,
+    ) => {
+      const attempt = await sendAndSettle(1, async (replyChannels) => {
         let [isOver, wasSeen] = [false, false];
         const watch = async () => {
-          for (; !isOver && !wasSeen; await delay(10)) wasSeen = await look(await claimOf(replyChannels[0]));
+          for (; !isOver && !wasSeen; await delay(10))
+            wasSeen = await inspectClaim(await readClaim(replyChannels[0]));
         };
-        const asking = channel.ask(WEB_1).finally(() => {
+        const pendingReply = channel.ask(WEB_1).finally(() => {
           isOver = true;
         });
-        const [[answer]] = await Promise.all([asking, watch()]);
-        return { answer, wasSeen };
+        const [[reply]] = await Promise.all([pendingReply, watch()]);
+        return { answer: reply, wasSeen };
       });
       return attempt?.result ?? { answer: null, wasSeen: false };
     };
 
     before(async () => {
-      ({ world, channel } = get());
+      ({ world, channel } = getContext());
       mergers = world.stack.mergers;
       for (const master of MASTERS) await channel.putToken(master, (await createToken(master)).token);
     });
 
     test('FastStream gets exactly one correct reply from two mergers', async () => {
-      assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+      assert.deepEqual(await ask(...REQUESTS), REPLIES);
       assert.deepEqual(await channel.admin.acl('LOG'), [], "the manual's user lacks no right");
     });
 
@@ -161,14 +166,14 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
         { master: 'm1', minion_id: 'web-1' },
       );
       assert.match(plain?.pillars ?? '', /deploy_key/u);
-      assert.deepEqual([blank, absent], [plain, OF_WEB_1]);
+      assert.deepEqual([blank, absent], [plain, WEB_1_REPLY]);
     });
 
     test('a merge and a refusal have one record each, and no minion is registered', async () => {
       await setMaster('m2', { on_unknown_minion: 'register' });
       let attempts = 0;
       // If a busy machine stalls a merger, it loses its claim, and then both mergers record the request.
-      await repeat('one record each', async () => {
+      await retry('one record each', async () => {
         attempts += 1;
         const stranger = { master: 'm2', minion_id: `stranger-${attempts}` };
         const [merged] = await askOnce(stranger);
@@ -180,9 +185,9 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
         assert.equal((await world.api.send('GET', `/masters/m2/minions/${stranger.minion_id}`)).status, 404);
         const codes = await waitFor('the records', async () => {
           const lines = (await readFile(world.stack.auditLog, 'utf8')).split('\n');
-          const own = lines.filter((line) => line.includes(`"/bridge/m2/${stranger.minion_id}"`));
-          const found = own.map((line): number => JSON.parse(line).responseStatus.code);
-          return found.includes(200) && found.includes(403) ? found : undefined;
+          const minionLines = lines.filter((line) => line.includes(`"/bridge/m2/${stranger.minion_id}"`));
+          const statusCodes = minionLines.map((line): number => JSON.parse(line).responseStatus.code);
+          return statusCodes.includes(200) && statusCodes.includes(403) ? statusCodes : undefined;
         });
         return codes.length === 2;
       });
@@ -191,11 +196,11 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     test('with serve: generation, only auto is answered for a member of collections', async () => {
       await setMaster('m1', { serve: 'generation', on_unknown_minion: 'refuse' });
       try {
-        assert.match(await errorOf(WEB_1), /^forbidden: .*only for the pillarenv auto/u);
-        const accepted = await repeat(
+        assert.match(await fetchError(WEB_1), /^forbidden: .*only for the pillarenv auto/u);
+        const accepted = await retry(
           'a generation',
           async () =>
-            (await askOnce({ ...WEB_1, pillarenv: 'auto' })).find((one) => one?.error === null) ?? false,
+            (await askOnce({ ...WEB_1, pillarenv: 'auto' })).find((reply) => reply?.error === null) ?? false,
         );
         assert.equal(accepted.pillars, MERGED_AUTO[0]?.pillar);
       } finally {
@@ -207,9 +212,9 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       const revoked = await createToken('m1');
       await channel.putToken('m1', revoked.token);
       await world.api.call('DELETE', `/masters/m1/tokens/${revoked.jti}`);
-      assert.match(await errorOf(WEB_1), /^unauthorized: /u);
+      assert.match(await fetchError(WEB_1), /^unauthorized: /u);
       await channel.putToken('m1', (await createToken('m1')).token);
-      assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
+      assert.deepEqual(await ask(WEB_1), [WEB_1_REPLY]);
     });
 
     test('messages without a token or a valid reply channel get no reply, and produce few log lines', async () => {
@@ -217,21 +222,21 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
         mode: 0o600,
       });
       await channel.putToken('password', 'no token');
-      const message = (master: string, replyTo: string) =>
+      const buildMessage = (master: string, replyTo: string) =>
         JSON.stringify({ data: JSON.stringify({ ...WEB_1, master }), headers: { reply_to: replyTo } });
       const messages = [
-        ...['../outside', 'password', 'm3'].map((master) => message(master, 'a'.repeat(22))),
-        message('m1', 'master_auth'),
+        ...['../outside', 'password', 'm3'].map((master) => buildMessage(master, 'a'.repeat(22))),
+        buildMessage('m1', 'master_auth'),
         ...Array<string>(200).fill('{'),
       ];
       const publish = () =>
         Promise.all(messages.map((text) => channel.admin.publish('master_get_pillar_data', text)));
-      const withoutToken = await repeat('mergers that hear every message', async () => {
-        const earlier = await count(mergers, MESSAGES, '"no_token"');
-        const attempt = await settled(messages.length, publish);
+      const withoutToken = await retry('mergers that hear every message', async () => {
+        const earlier = await sumCounter(mergers, MESSAGES_METRIC, '"no_token"');
+        const attempt = await sendAndSettle(messages.length, publish);
         if (attempt === undefined) return false;
         assert.deepEqual(attempt.replies, Array(messages.length).fill(0));
-        return { count: (await count(mergers, MESSAGES, '"no_token"')) - earlier };
+        return { count: (await sumCounter(mergers, MESSAGES_METRIC, '"no_token"')) - earlier };
       });
       assert.equal(withoutToken.count, 2 * 2);
       for (const { logFile } of mergers) {
@@ -245,45 +250,45 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
     });
 
     soakTest('a slow merger renews its claim, and the master learns why the merge failed', async () => {
-      await repeat('a renewal and the reason', async () => {
+      await retry('a renewal and the reason', async () => {
         // A merger that has not yet read the token verification keys fails before it renews anything.
-        assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
+        assert.deepEqual(await ask(WEB_1), [WEB_1_REPLY]);
         await using _paused = await pause(world.stack.kms);
-        const endOfHolder = new Map<string, unknown>();
-        const { answer, wasSeen } = await askAndWatch(async ({ holder, end }) => {
-          if (!endOfHolder.has(holder)) endOfHolder.set(holder, end);
-          return endOfHolder.get(holder) !== end;
+        const expiryByHolder = new Map<string, unknown>();
+        const { answer: reply, wasSeen } = await askAndWatch(async ({ holder, end }) => {
+          if (!expiryByHolder.has(holder)) expiryByHolder.set(holder, end);
+          return expiryByHolder.get(holder) !== end;
         });
-        if (!answer) return false;
-        assert.match(answer.error ?? '', TOO_SLOW);
-        return wasSeen && /^(?:kms_)?unavailable: /u.test(answer.error ?? '');
+        if (!reply) return false;
+        assert.match(reply.error ?? '', TOO_SLOW);
+        return wasSeen && /^(?:kms_)?unavailable: /u.test(reply.error ?? '');
       });
     });
 
     soakTest(
       'if the merger that claimed a request is killed, the other one sends the only reply',
       async () => {
-        const both = mergers;
-        await repeat('a reply of the other merger', async () => {
-          assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+        const allMergers = mergers;
+        await retry('a reply of the other merger', async () => {
+          assert.deepEqual(await ask(...REQUESTS), REPLIES);
           await using undo = new AsyncDisposableStack();
           // Pause crypto-kms so that the merger cannot finish before it is killed.
           const paused = undo.use(await pause(world.stack.kms));
-          const { answer, wasSeen } = await askAndWatch(async ({ holder }) => {
-            const victim = both.find(({ pid }) => holder.split('-').at(-2) === String(pid));
+          const { answer: reply, wasSeen } = await askAndWatch(async ({ holder }) => {
+            const victim = allMergers.find(({ pid }) => holder.split('-').at(-2) === String(pid));
             if (victim === undefined) return false;
             await victim.kill('SIGKILL');
-            mergers = both.filter((one) => one !== victim);
+            mergers = allMergers.filter((merger) => merger !== victim);
             undo.defer(async () => {
-              mergers = both;
+              mergers = allMergers;
               await victim.restart();
             });
             await paused[Symbol.asyncDispose]();
             return true;
           });
-          if (!isInTime(answer)) return false;
-          assert.deepEqual([answer, wasSeen], [OF_WEB_1, true]);
-          assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+          if (!isInTime(reply)) return false;
+          assert.deepEqual([reply, wasSeen], [WEB_1_REPLY, true]);
+          assert.deepEqual(await ask(...REQUESTS), REPLIES);
           return true;
         });
       },
@@ -305,48 +310,48 @@ export function testChannel(get: () => { world: TestStack; channel: Channel }): 
       async () => {
         const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
         const isQuiet = async () => !/still be answering|cannot answer Salt/u.test(await health.lines());
-        const untilQuiet = () => waitFor('a healthy channel', isQuiet, { limitMs: 60_000, everyMs: 500 });
-        await untilSubscribed();
+        const waitUntilQuiet = () => waitFor('a healthy channel', isQuiet, { limitMs: 60_000, everyMs: 500 });
+        await waitUntilSubscribed();
         {
-          using owned = new DisposableStack();
-          const saltBox = owned.adopt(connectAdmin(channel.redis), (client) => client.disconnect());
+          using resources = new DisposableStack();
+          const saltBox = resources.adopt(connectAdmin(channel.redis), (client) => client.disconnect());
           await saltBox.subscribe('master_get_pillar_data');
           await health.untilNamed('salt_box', /still be answering.*3 subscribers but only 2 mergers/u);
         }
-        await untilQuiet();
+        await waitUntilQuiet();
         await channel.admin.call('ACL', 'SETUSER', 'colonnade', '-pubsub|numsub');
         for (const { logFile } of mergers)
           await waitFor('the warning', async () =>
             /NOPERM.*needs \+pubsub|needs \+pubsub.*NOPERM/u.test(await readFile(logFile, 'utf8')),
           );
-        assert.deepEqual(await ask(WEB_1), [OF_WEB_1]);
-        await untilQuiet();
+        assert.deepEqual(await ask(WEB_1), [WEB_1_REPLY]);
+        await waitUntilQuiet();
       },
     );
 
     soakTest(
       '/readyz and health report a Redis that is down or refuses access; mergers stay ready and resubscribe',
       async () => {
-        const untilFault = (reason: RegExp) =>
+        const waitForFailure = (reason: RegExp) =>
           waitFor(String(reason), async () => {
-            const checks = await Promise.all(mergers.map(checkOf));
+            const checks = await Promise.all(mergers.map(fetchReadiness));
             return checks.every(
               (check) => check.status === 200 && !check.ok && reason.test(check.reason ?? ''),
             );
           });
-        await untilSubscribed();
+        await waitUntilSubscribed();
         await channel.admin.call('ACL', 'SETUSER', 'colonnade', 'clearselectors');
         await channel.admin.call('CLIENT', 'KILL', 'USER', 'colonnade');
-        await untilFault(/NOPERM/u);
+        await waitForFailure(/NOPERM/u);
         const health = watchHealth(world.stack.api.url.replace(/\/$/u, ''), world.stack.secrets.adminToken);
         await health.untilNamed('service', /cannot answer Salt\.Box's masters.*NOPERM/u);
         await channel.redis.kill('SIGKILL');
-        await untilFault(/ECONNREFUSED/u);
+        await waitForFailure(/ECONNREFUSED/u);
         // Restarting makes Redis reload the user's permissions from its file.
         await channel.redis.restart();
-        await untilSubscribed();
+        await waitUntilSubscribed();
         await channel.reconnectMaster();
-        assert.deepEqual(await ask(...REQUESTS), ANSWERS);
+        assert.deepEqual(await ask(...REQUESTS), REPLIES);
       },
     );
   });

@@ -24,15 +24,15 @@ const PASSWORD = 'of-the-mergers';
  * from included files. The mergers' user is the one in the manual. `env` enables the mergers' listener.
  */
 export async function startChannel() {
-  await using started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir('salt-box-channel')).path;
+  await using startup = new AsyncDisposableStack();
+  const dir = startup.use(await tempDir('salt-box-channel')).path;
   const tokensDir = path.join(dir, 'tokens');
   await mkdir(tokensDir);
   const authority = await makeAuthority(dir, 'salt-box');
   const { certFile, keyFile } = await authority.issue('redis', ['DNS:redis-salt']);
   const port = await freePort();
   const adminPassword = 'of-salt-box';
-  await writeFile(path.join(dir, '20-colonnade.conf'), `${await readUser()}\n`);
+  await writeFile(path.join(dir, '20-colonnade.conf'), `${await readDocumentedUser()}\n`);
   const config = [
     'aclfile ""',
     'user default off',
@@ -43,10 +43,10 @@ export async function startChannel() {
     `tls-key-file ${keyFile}`,
     'tls-auth-clients no',
   ];
-  const redis = started.use(await redisForTests({ adminPassword, extraConfig: config.join('\n') }));
-  const admin = started.adopt(connectAdmin(redis), (client) => client.disconnect());
-  let master = started.use(await startMaster(redis));
-  const owned = started.move();
+  const redis = startup.use(await redisForTests({ adminPassword, extraConfig: config.join('\n') }));
+  const admin = startup.adopt(connectAdmin(redis), (client) => client.disconnect());
+  let master = startup.use(await startMaster(redis));
+  const resources = startup.move();
   return {
     redis,
     admin,
@@ -54,7 +54,7 @@ export async function startChannel() {
     ask: (...requests: readonly PillarQuery[]) => master.ask(...requests),
     /** FastStream's connections do not survive a restart of Redis. */
     async reconnectMaster() {
-      master = owned.use(await startMaster(redis));
+      master = resources.use(await startMaster(redis));
     },
     env: {
       SALT_BOX_REDIS_URL: `rediss://localhost:${port}`,
@@ -68,11 +68,11 @@ export async function startChannel() {
       await writeFile(path.join(dir, 'new'), `${token}\n`, { mode: 0o600 });
       await rename(path.join(dir, 'new'), path.join(tokensDir, name));
     },
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
-async function readUser(): Promise<string> {
+async function readDocumentedUser(): Promise<string> {
   const page = await readFile(path.join(import.meta.dirname, '../../docs/salt/salt-box.md'), 'utf8');
   const [line] = /user colonnade on .*/u.exec(page) ?? assert.fail('the manual has no Redis user');
   return line.replace('PASSWORD', PASSWORD);

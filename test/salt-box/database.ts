@@ -12,24 +12,24 @@ export const SALT_BOX_KEY = Buffer.alloc(32, 'a key for tests').toString('base64
 /** Every secret contains this string, and nothing else does. */
 export const SECRET_MARK = 's3cret';
 
-const hex = (n: number) => `69d4${n.toString(16).padStart(20, '0')}`;
+const toHexId = (number: number) => `69d4${number.toString(16).padStart(20, '0')}`;
 /** The `_id` of each document that another document refers to. */
 export const IDS = {
-  root: hex(1),
-  eu: hex(2),
-  web: hex(3),
-  debian: hex(4),
-  web1: hex(11),
-  web2: hex(12),
-  db1: hex(13),
-  otherWeb1: hex(14),
-  stray: hex(15),
-  formerWeb1: hex(16),
-  deleted: hex(17),
-  deploy: hex(21),
-  running: hex(31),
-  waiting: hex(32),
-  finished: hex(33),
+  root: toHexId(1),
+  eu: toHexId(2),
+  web: toHexId(3),
+  debian: toHexId(4),
+  web1: toHexId(11),
+  web2: toHexId(12),
+  db1: toHexId(13),
+  otherWeb1: toHexId(14),
+  stray: toHexId(15),
+  formerWeb1: toHexId(16),
+  deleted: toHexId(17),
+  deploy: toHexId(21),
+  running: toHexId(31),
+  waiting: toHexId(32),
+  finished: toHexId(33),
 };
 /** The author of the collections' pillars. */
 export const AUTHOR = 'ann';
@@ -51,7 +51,12 @@ const DB_1 = { password: '"db-1 s3cret"' };
 const RUNNING = { deploy_key: '"task s3cret"', motd: '"deploying"', version: '"1.10"' };
 const WAITING = { reboot: 'true' };
 
-function merged(master: string, minionId: string, pillarenv: string, ...scopes: Record<string, string>[]) {
+function buildMergeCase(
+  master: string,
+  minionId: string,
+  pillarenv: string,
+  ...scopes: Record<string, string>[]
+) {
   const members = Object.entries(Object.assign({}, ...scopes)).sort(([a], [b]) => (a < b ? -1 : 1));
   const pillar = `{${members.map(([name, json]) => `"${name}":${json}`).join(',')}}`;
   return { master, minionId, pillarenv, pillar };
@@ -61,52 +66,52 @@ function merged(master: string, minionId: string, pillarenv: string, ...scopes: 
  * The responses that Salt.Box's merge rules produce. `pillar` is JSON as `orderedText` writes it, with sorted names.
  */
 export const MERGED = [
-  merged('m1', 'web-1', 'base', ROOT, WEB_1),
-  merged('m1', 'web-2', 'base', ROOT),
-  merged('m1', 'db-1', 'base', ROOT, DB_1),
-  merged('m2', 'web-1', 'base', ROOT),
-  merged('m1', 'web-1', `base,${collectionEnv(IDS.web)}`, ROOT, EU, WEB, WEB_1),
-  merged('m1', 'web-2', `${collectionEnv(IDS.web)},base`, EU, WEB, ROOT),
-  merged('m1', 'db-1', `base,${collectionEnv(IDS.eu)}`, ROOT, EU, DB_1),
-  merged('m1', 'web-1', `base,task:${IDS.running}`, ROOT, RUNNING, WEB_1),
-  merged('m1', 'web-2', `base,task:${IDS.running}`, ROOT, RUNNING),
-  merged('m1', 'db-1', `base,task:${IDS.waiting}`, ROOT, WAITING, DB_1),
+  buildMergeCase('m1', 'web-1', 'base', ROOT, WEB_1),
+  buildMergeCase('m1', 'web-2', 'base', ROOT),
+  buildMergeCase('m1', 'db-1', 'base', ROOT, DB_1),
+  buildMergeCase('m2', 'web-1', 'base', ROOT),
+  buildMergeCase('m1', 'web-1', `base,${collectionEnv(IDS.web)}`, ROOT, EU, WEB, WEB_1),
+  buildMergeCase('m1', 'web-2', `${collectionEnv(IDS.web)},base`, EU, WEB, ROOT),
+  buildMergeCase('m1', 'db-1', `base,${collectionEnv(IDS.eu)}`, ROOT, EU, DB_1),
+  buildMergeCase('m1', 'web-1', `base,task:${IDS.running}`, ROOT, RUNNING, WEB_1),
+  buildMergeCase('m1', 'web-2', `base,task:${IDS.running}`, ROOT, RUNNING),
+  buildMergeCase('m1', 'db-1', `base,task:${IDS.waiting}`, ROOT, WAITING, DB_1),
 ];
 
 /** Each minion's pillar for `auto`, which exists only in Colonnade and covers all of the minion's collections. */
 export const MERGED_AUTO = [
-  merged('m1', 'web-1', 'auto', ROOT, EU, WEB, DEBIAN, WEB_1),
-  merged('m1', 'web-2', 'auto', ROOT, EU, WEB),
-  merged('m1', 'db-1', 'auto', ROOT, EU, DEBIAN, DB_1),
-  merged('m2', 'web-1', 'auto', ROOT),
+  buildMergeCase('m1', 'web-1', 'auto', ROOT, EU, WEB, DEBIAN, WEB_1),
+  buildMergeCase('m1', 'web-2', 'auto', ROOT, EU, WEB),
+  buildMergeCase('m1', 'db-1', 'auto', ROOT, EU, DEBIAN, DB_1),
+  buildMergeCase('m2', 'web-1', 'auto', ROOT),
 ];
 
-const besideThis = (file: string) => fileURLToPath(new URL(file, import.meta.url));
+const resolveSibling = (file: string) => fileURLToPath(new URL(file, import.meta.url));
 
 /** Returns a Python interpreter that has `cryptography` and FastStream. */
 export async function saltBoxPython(): Promise<string> {
-  return await ensureVenv('salt-box', await readRequirements(besideThis('requirements.txt')));
+  return await ensureVenv('salt-box', await readRequirements(resolveSibling('requirements.txt')));
 }
 
-const day = (n: number) => new Date(Date.UTC(2026, 0, n));
-const dated = (n = 10) => ({ created: day(n), modified: day(n) });
-const identified = (id: string) => ({ _id: new ObjectId(id), ...dated() });
+const toDate = (day: number) => new Date(Date.UTC(2026, 0, day));
+const buildTimestamps = (day = 10) => ({ created: toDate(day), modified: toDate(day) });
+const buildBaseFields = (id: string) => ({ _id: new ObjectId(id), ...buildTimestamps() });
 const user = (sub: string) => ({ sub, email: `${sub}@example.org`, email_verified: true, name: sub });
 
 /** Fills an empty database. Every document is either adoptable or left out without a prompt. */
 export async function fillSaltBox(db: Db): Promise<void> {
-  const documents = { ...fleet(), ...tasks(), pillars: await pillars() };
-  for (const [name, all] of Object.entries(documents)) await db.collection(name).insertMany(all);
+  const documents = { ...buildFleet(), ...buildTasks(), pillars: await buildPillars() };
+  for (const [name, rows] of Object.entries(documents)) await db.collection(name).insertMany(rows);
 }
 
-function fleet() {
-  const master = (id: string, status: string) => ({ master_id: id, title: id, status, ...dated() });
+function buildFleet() {
+  const master = (id: string, status: string) => ({ master_id: id, title: id, status, ...buildTimestamps() });
   const minion = (id: string, master: string, name: string, grains: object) => {
-    return { ...identified(id), minion_id: name, master, grains, last_activity: day(20) };
+    return { ...buildBaseFields(id), minion_id: name, master, grains, last_activity: toDate(20) };
   };
   const collection = (slug: keyof typeof IDS, title: string, parent: string | null, query: object) => {
-    const place = { parent_id: parent && new ObjectId(parent), owner_id: parent ? 'bob' : 'system' };
-    return { ...identified(IDS[slug]), slug, title, ...place, query };
+    const ownership = { parent_id: parent && new ObjectId(parent), owner_id: parent ? 'bob' : 'system' };
+    return { ...buildBaseFields(IDS[slug]), slug, title, ...ownership, query };
   };
   return {
     master: [master('m1', 'accepted'), master('m2', 'accepted'), master('m3', 'rejected')],
@@ -126,18 +131,22 @@ function fleet() {
   };
 }
 
-function tasks() {
+function buildTasks() {
   const task = (id: string, template: string | null) => ({
-    ...identified(id),
+    ...buildBaseFields(id),
     task_template_id: template && new ObjectId(template),
     target_collection_id: new ObjectId(IDS.root),
     user: user(AUTHOR),
     fun: 'state.apply',
   });
   const statuses = (id: string, ...types: string[]) =>
-    types.map((type, i) => ({ task_id: new ObjectId(id), type, ...dated(10 + i) })).reverse();
+    types.map((type, i) => ({ task_id: new ObjectId(id), type, ...buildTimestamps(10 + i) })).reverse();
   const targets = (id: string, ...minions: string[]) =>
-    minions.map((one) => ({ task_id: new ObjectId(id), minion_inner_id: new ObjectId(one), ...dated() }));
+    minions.map((minionId) => ({
+      task_id: new ObjectId(id),
+      minion_inner_id: new ObjectId(minionId),
+      ...buildTimestamps(),
+    }));
   const pillar = {
     type: 'object',
     properties: { version: { $ref: '#/definitions/version' }, deploy_key: { type: 'string' } },
@@ -149,7 +158,7 @@ function tasks() {
   };
   const template = { name: 'deploy', title: 'Deploy', fun: 'state.apply', secret_pillars: ['deploy_key'] };
   return {
-    task_templates: [{ ...identified(IDS.deploy), ...template, json_schema: schema, ui_schema: {} }],
+    task_templates: [{ ...buildBaseFields(IDS.deploy), ...template, json_schema: schema, ui_schema: {} }],
     tasks: [task(IDS.running, IDS.deploy), task(IDS.waiting, null), task(IDS.finished, IDS.deploy)],
     task_statuses: [
       ...statuses(IDS.running, 'created', 'running'),
@@ -164,8 +173,8 @@ function tasks() {
   };
 }
 
-async function pillars() {
-  const scope = (type: string, id: string, pillarenv: string, values: Record<string, string>, at = 10) =>
+async function buildPillars() {
+  const scope = (type: string, id: string, pillarenv: string, values: Record<string, string>, day = 10) =>
     Object.entries(values).map(([name, json]) => ({
       json,
       document: {
@@ -175,10 +184,10 @@ async function pillars() {
         tgt_id: new ObjectId(id),
         pillarenv,
         created_by: user(AUTHOR),
-        ...dated(at),
+        ...buildTimestamps(day),
       },
     }));
-  const all = [
+  const entries = [
     ...scope('root', IDS.root, 'base', ROOT),
     ...scope('collection', IDS.eu, collectionEnv(IDS.eu), EU),
     ...scope('collection', IDS.web, collectionEnv(IDS.web), WEB),
@@ -194,7 +203,7 @@ async function pillars() {
     ...scope('task', IDS.finished, `task:${IDS.finished}`, { version: '"1.9"' }),
     ...scope('task_tpl', IDS.deploy, `task_tpl:${IDS.deploy};user:${AUTHOR}`, { version: '"1.10"' }),
   ];
-  const secrets = all.filter(({ document }) => document.is_secret);
+  const secrets = entries.filter(({ document }) => document.is_secret);
   const sealed = await encrypt(
     secrets.map(({ json, document: { tgt_type, tgt_id, pillarenv, name } }) => {
       // Some versions of Salt.Box add the prefix `pillars:`.
@@ -202,14 +211,14 @@ async function pillars() {
       return { aad: `${prefix}${tgt_type}:${tgt_id}:${pillarenv}:${name}`, json };
     }),
   );
-  return all.map((one) => ({
-    ...one.document,
-    value: sealed[secrets.indexOf(one)] ?? toBson(parseValue(one.json)),
+  return entries.map((entry) => ({
+    ...entry.document,
+    value: sealed[secrets.indexOf(entry)] ?? toBson(parseValue(entry.json)),
   }));
 }
 
 async function encrypt(secrets: readonly { aad: string; json: string }[]): Promise<object[]> {
-  const running = promisify(execFile)(await saltBoxPython(), [besideThis('encrypt.py')]);
+  const running = promisify(execFile)(await saltBoxPython(), [resolveSibling('encrypt.py')]);
   running.child.stdin?.end(JSON.stringify({ key: SALT_BOX_KEY, kid: 'v1', secrets }));
   return JSON.parse((await running).stdout);
 }
@@ -220,5 +229,5 @@ function toBson(value: Value): unknown {
   if (typeof value === 'bigint')
     return BigInt.asIntN(32, value) === value ? new Int32(Number(value)) : Long.fromBigInt(value);
   if (Array.isArray(value)) return value.map(toBson);
-  return isMapping(value) ? new Map(entriesOf(value).map(([key, one]) => [key, toBson(one)])) : value;
+  return isMapping(value) ? new Map(entriesOf(value).map(([key, member]) => [key, toBson(member)])) : value;
 }

@@ -8,12 +8,12 @@ export type SaltBoxWorld = Awaited<ReturnType<typeof startSaltBoxWorld>>;
 
 /** Starts an empty Colonnade, the CLI, and a MongoDB with the estate from `database.ts`. Nothing is adopted yet. */
 export async function startSaltBoxWorld(options: Parameters<typeof stackForTests>[0] = {}) {
-  await using owned = new AsyncDisposableStack();
-  const mongo = owned.use(await mongoForTests());
+  await using startup = new AsyncDisposableStack();
+  const mongo = startup.use(await mongoForTests());
   const { user, password = '' } = mongo;
-  const client = owned.use(new MongoClient(mongo.url, user ? { auth: { username: user, password } } : {}));
-  const colonnade = owned.use(await stackForTests(options));
-  const cli = owned.use(await bundledCli(environmentOf(colonnade)));
+  const client = startup.use(new MongoClient(mongo.url, user ? { auth: { username: user, password } } : {}));
+  const colonnade = startup.use(await stackForTests(options));
+  const cli = startup.use(await bundledCli(environmentOf(colonnade)));
   const account = user
     ? ['--user', user, '--password-file', await privateFile(cli.dir, 'password', password)]
     : [];
@@ -26,7 +26,7 @@ export async function startSaltBoxWorld(options: Parameters<typeof stackForTests
   };
   const saltBox = freshDatabase();
   await fillSaltBox(saltBox.db);
-  const kept = owned.move();
+  const resources = startup.move();
   return {
     colonnade,
     cli,
@@ -34,7 +34,7 @@ export async function startSaltBoxWorld(options: Parameters<typeof stackForTests
     key,
     freshDatabase,
     /** Runs the bundled CLI's `adopt` on the filled database, with the correct key. */
-    adopt: (...more: string[]) => cli.spawn(['adopt', ...saltBox.from, ...key, ...more]),
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    adopt: (...extraArgs: string[]) => cli.spawn(['adopt', ...saltBox.from, ...key, ...extraArgs]),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

@@ -57,16 +57,16 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
     timeout: 1_200_000,
   }, () => {
     let stack: TestStack;
-    let scene: Scene;
+    let scenario: Scene;
     let bridge: BridgeDescription;
     before(async () => {
       stack = await stackForTests();
-      bridge = await fillEstate(stack);
+      bridge = await seedEstate(stack);
       const api = { url: stack.stack.api.url, token: stack.stack.secrets.adminToken };
-      scene = await startScene(salt, bridge, api);
+      scenario = await startScene(salt, bridge, api);
     });
     after(async () => {
-      await scene?.stop();
+      await scenario?.stop();
       await stack?.[Symbol.asyncDispose]();
     });
     const listMinions = async () => {
@@ -77,7 +77,7 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
     if (cases.includes('basics')) {
       test('Salt runs on the Python of its official packages', (t) => {
         const bundled = `Python ${salt.version === '3008' ? '3.14' : '3.11'}`;
-        const actual = execFileSync(scene.python, ['--version'], { encoding: 'utf8' }).replace(
+        const actual = execFileSync(scenario.python, ['--version'], { encoding: 'utf8' }).replace(
           /\.\d+\n/u,
           '',
         );
@@ -85,12 +85,12 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
           return t.skip(`it runs on ${actual}; install micromamba to get ${bundled}`);
         assert.equal(actual, bundled);
       });
-      test('show_pillar returns the files and scopes merged', () => checkShowPillar(scene));
+      test('show_pillar returns the files and scopes merged', () => checkShowPillar(scenario));
       test('sealed and plain requests get the same pillar', () =>
-        checkPlainIsEqual(scene, () => countPlainRequests(stack)));
-      test('viewing a pillar does not register a minion', () => checkLook(scene, listMinions));
-      test('a state renders a secret into a file', () => checkApply(scene));
-      test('the mine finds a minion by grain and by pillar', () => checkMine(scene));
+        checkPlainIsEqual(scenario, () => countPlainRequests(stack)));
+      test('viewing a pillar does not register a minion', () => checkLook(scenario, listMinions));
+      test('a state renders a secret into a file', () => checkApply(scenario));
+      test('the mine finds a minion by grain and by pillar', () => checkMine(scenario));
       test('an SSH key, a PEM chain and a file with CRLF get from the CLI to the minion byte for byte', async () => {
         const texts = await makeExactTexts();
         await using pillars = new AsyncDisposableStack();
@@ -100,37 +100,40 @@ export async function describeSalt({ cases, ...salt }: SaltRun): Promise<void> {
             await stack.api.call('DELETE', `/pillars/${pid}`, undefined, { 'if-match': '*' });
           });
         }
-        await checkExactTexts(scene, texts);
+        await checkExactTexts(scenario, texts);
       });
       test("a request for another minion's scope returns nothing and is audited", async () => {
-        await checkForeignScope(scene, MASTER);
-        await waitFor('the refusal in the audit log', () => isOnRecord(stack), { limitMs: 60_000 });
+        await checkForeignScope(scenario, MASTER);
+        await waitFor('the refusal in the audit log', () => isRefusalAudited(stack), { limitMs: 60_000 });
       });
-      test('a run is refused without the kms', () => checkPart(scene, partOf('kms', stack, scene)));
+      test('a run is refused without the kms', () =>
+        checkPart(scenario, createStoppablePart('kms', stack, scenario)));
     }
     if (cases.includes('others')) {
       test("two sealed hosts of one master get the pillar, one with the last release's module", () =>
-        checkTwoSealedHosts(scene));
-      test("release 0.2's module gets the pillar, and refuses bridge_key", () => checkOldModule(scene));
-      test('an orchestration does not register a minion', () => checkOrchestration(scene, listMinions));
-      test("Salt's pillarenv only adds pillars", () => checkEnvironments(scene));
+        checkTwoSealedHosts(scenario));
+      test("release 0.2's module gets the pillar, and refuses bridge_key", () => checkOldModule(scenario));
+      test('an orchestration does not register a minion', () => checkOrchestration(scenario, listMinions));
+      test("Salt's pillarenv only adds pillars", () => checkEnvironments(scenario));
       test('the module is still there after Salt has synced its modules and cleared its caches', () =>
-        checkSync(scene, () => checkShowPillar(scene)));
-      test('the module also survives a sync on a masterless minion', () => checkSyncWithoutMaster(scene));
-      test('the runner explains where each key came from', () => checkExplain(scene));
-      test('a run is refused without the library', () => checkPart(scene, partOf('library', stack, scene)));
-      test('the guard stops a run whose external pillar was skipped', () => checkGuard(scene));
+        checkSync(scenario, () => checkShowPillar(scenario)));
+      test('the module also survives a sync on a masterless minion', () => checkSyncWithoutMaster(scenario));
+      test('the runner explains where each key came from', () => checkExplain(scenario));
+      test('a run is refused without the library', () =>
+        checkPart(scenario, createStoppablePart('library', stack, scenario)));
+      test('the guard stops a run whose external pillar was skipped', () => checkGuard(scenario));
     }
     if (cases.includes('outages')) {
       test('the runner says when the pillar cannot be compiled', () =>
-        checkExplainWithout(scene, partOf('kms', stack, scene)));
+        checkExplainWithout(scenario, createStoppablePart('kms', stack, scenario)));
       for (const name of ['merger', 'redis'] as const)
-        test(`a run is refused without the ${name}`, () => checkPart(scene, partOf(name, stack, scene)));
+        test(`a run is refused without the ${name}`, () =>
+          checkPart(scenario, createStoppablePart(name, stack, scenario)));
     }
     test('the runner previews an export, or says that a single-file install cannot', () =>
-      checkExportPreview(scene));
+      checkExportPreview(scenario));
     test("Salt's logs contain no secrets", () =>
-      checkLogs(scene, [SECRET, OTHER_SECRET, bridge.password, bridge.token]));
+      checkLogs(scenario, [SECRET, OTHER_SECRET, bridge.password, bridge.token]));
   });
 }
 
@@ -139,7 +142,7 @@ export async function reasonToSkip(): Promise<string | false> {
   return (await skipWithoutSalt()) || (await skipWithout('nats', 'redis'));
 }
 
-async function fillEstate({ api, stack, addMaster }: TestStack): Promise<BridgeDescription> {
+async function seedEstate({ api, stack, addMaster }: TestStack): Promise<BridgeDescription> {
   const credentials = await addMaster(MASTER, ['dev']);
   const write = writeEstate(api);
   await write.collection('web');
@@ -178,8 +181,8 @@ async function createSecret({ stack }: TestStack, name: string, stdin: string): 
     COLONNADE_TOKEN_FILE: stack.secrets.adminTokenFile,
     XDG_CONFIG_HOME: stack.dir,
   };
-  const words = ['pillar', 'create', name, '--root', '--secret', '--json'];
-  const { code, stdout, stderr } = await runInPipe([process.execPath, cliProgram(), ...words], {
+  const args = ['pillar', 'create', name, '--root', '--secret', '--json'];
+  const { code, stdout, stderr } = await runInPipe([process.execPath, cliProgram(), ...args], {
     env,
     cwd: stack.dir,
     stdin,
@@ -188,7 +191,11 @@ async function createSecret({ stack }: TestStack, name: string, stdin: string): 
   return (JSON.parse(stdout) as { pid: string }).pid;
 }
 
-function partOf(name: 'merger' | 'kms' | 'redis' | 'library', { stack }: TestStack, scene: Scene): Part {
+function createStoppablePart(
+  name: 'merger' | 'kms' | 'redis' | 'library',
+  { stack }: TestStack,
+  scenario: Scene,
+): Part {
   const server = { merger: stack.mergers[0], kms: stack.kms, redis: stack.redis, library: undefined }[name];
   const codes = {
     // A killed merger is only noticed once its heartbeat expires.
@@ -200,14 +207,14 @@ function partOf(name: 'merger' | 'kms' | 'redis' | 'library', { stack }: TestSta
   if (server === undefined) {
     return {
       codes,
-      takeAway: () => scene.restartMaster({ library: false }),
-      bringBack: () => scene.restartMaster({ library: true }),
+      takeAway: () => scenario.restartMaster({ library: false }),
+      bringBack: () => scenario.restartMaster({ library: true }),
     };
   }
   return { codes, takeAway: () => server.kill('SIGKILL'), bringBack: () => server.restart() };
 }
 
-async function isOnRecord({ stack }: TestStack): Promise<boolean> {
+async function isRefusalAudited({ stack }: TestStack): Promise<boolean> {
   const lines = (await readFile(stack.auditLog, 'utf8')).split('\n');
   const scope = `minion_id:${OTHER_MINION};master:${MASTER}`;
   return lines.some((line) => line.includes(scope) && line.includes('forbidden'));

@@ -12,25 +12,25 @@ import { reasonToSkip } from './full-stack.ts';
 /** The runner sends inventories in the order of these IDs. */
 const [PROTECTED, OTHER] = ['shop-1', 'web-1'];
 const NEW_SITE = 'amsterdam-2';
-const HELD = /the inventory of m1\/shop-1 is held by the protection prod\. .*: (colonnade .*)$/mu;
+const HELD_LOG_PATTERN = /the inventory of m1\/shop-1 is held by the protection prod\. .*: (colonnade .*)$/mu;
 
 describe("a protection holds a minion's changed inventory", {
   skip: await reasonToSkip(),
   timeout: 1_200_000,
 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let salt: Salt;
   let sh: Shell;
   let approverToken: string;
-  let logged: RegExpExecArray;
+  let logMatch: RegExpExecArray;
 
   const readLog = () => readFile(path.join(salt.dir, 'master', 'log'), 'utf8');
   const getPillar = () => salt.saltCall('pillar.items', ...salt.unmask);
   const setSite = (site: string) => writeFile(path.join(salt.dir, 'etc', 'grains'), `site: ${site}\n`);
 
   before(async () => {
-    const world = owned.use(await stackForTests());
-    sh = await openShell(owned.use(await bundledCli(environmentOf(world))));
+    const world = resources.use(await stackForTests());
+    sh = await openShell(resources.use(await bundledCli(environmentOf(world))));
     const createToken = async (body: object) =>
       ((await world.api.call('POST', '/tokens', { ...body })).value as { token: string }).token;
     const { redisUser, redisPassword, token } = await world.addMaster('m1');
@@ -46,7 +46,7 @@ describe("a protection holds a minion's changed inventory", {
       colonnade protection set prod --collection shop --approver lead --on-call lead --trust ci:tasks`);
     // This token is newer than the protection, so trusting its name is not enough.
     const inventory = await createToken({ sub: 'sender', inventories_of: 'm1' });
-    salt = owned.use(
+    salt = resources.use(
       await startSalt({
         version: '3008',
         install: 'files',
@@ -69,13 +69,16 @@ describe("a protection holds a minion's changed inventory", {
     );
     await setSite(NEW_SITE);
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test("the minion gets only a code, and the master's log has the cause and the fix", async () => {
     const { text } = await getPillar();
     assert.match(text, /COLONNADE_UNAVAILABLE/u);
     assert.doesNotMatch(text, /protection/u);
-    logged = await waitFor('the cause in the log', async () => HELD.exec(await readLog()) ?? undefined);
+    logMatch = await waitFor(
+      'the cause in the log',
+      async () => HELD_LOG_PATTERN.exec(await readLog()) ?? undefined,
+    );
     assert.ok(!(await readLog()).includes(NEW_SITE));
   });
 
@@ -83,13 +86,13 @@ describe("a protection holds a minion's changed inventory", {
     const readClock = () => sh(`colonnade inventory get m1 ${OTHER} --json | jq -e .clock`);
     const earlier = await readClock();
     const { code, value, text } = await salt.saltRun('colonnade.inventory');
-    assert.deepEqual(value, { sent: 1, failed: { [PROTECTED]: logged?.[0] }, retcode: 1 }, text);
+    assert.deepEqual(value, { sent: 1, failed: { [PROTECTED]: logMatch?.[0] }, retcode: 1 }, text);
     assert.equal(code, 1);
     assert.notEqual(await readClock(), earlier);
   });
 
   test('once the command from the log is approved, the minion gets its pillar', async () => {
-    const [, proposal] = /Proposal (\w+) is pending/u.exec(await sh(String(logged[1]), 9)) ?? [];
+    const [, proposal] = /Proposal (\w+) is pending/u.exec(await sh(String(logMatch[1]), 9)) ?? [];
     await sh(`(umask 077; echo '${approverToken}' > lead)
       COLONNADE_TOKEN_FILE=lead colonnade proposal approve ${proposal} --apply --yes`);
     assert.match((await getPillar()).text, new RegExp(`"lb": "${NEW_SITE}"`, 'u'));

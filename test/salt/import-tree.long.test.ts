@@ -22,17 +22,17 @@ const MASTER = 'salt-a';
 const TREE = path.join(root, 'docs', 'examples', 'pillar');
 
 /** Returns the pillar that Salt compiles for a minion from a pillar root. */
-async function saltPillar(dir: string, tree: string, minion: string): Promise<unknown> {
+async function compileSaltPillar(dir: string, tree: string, minion: string): Promise<unknown> {
   const requirements = await readRequirements(path.join(import.meta.dirname, 'requirements-3008.txt'));
   const python = await ensureVenv('salt-3008', requirements);
   await mkdir(path.join(dir, 'salt'), { recursive: true });
-  const places = {
+  const config = {
     root_dir: path.join(dir, 'salt'),
     log_level: 'error',
     file_client: 'local',
     enable_fqdns_grains: false,
   };
-  await writeFile(path.join(dir, 'salt', 'minion'), JSON.stringify(places));
+  await writeFile(path.join(dir, 'salt', 'minion'), JSON.stringify(config));
   const args = ['-c', path.join(dir, 'salt'), '--local', `--pillar-root=${tree}`, `--id=${minion}`];
   const env = { ...process.env, PYTHONWARNINGS: 'ignore' };
   const program = path.join(path.dirname(python), 'salt-call');
@@ -69,7 +69,7 @@ describe('moving a pillar tree', () => {
 
   const colonnade = (...args: string[]) => runInPipe([process.execPath, bundle, ...args], { env, cwd: root });
   /** Returns a minion's merged pillar without the bridge's marker. */
-  const merged = async (minionId: string) => {
+  const fetchMergedPillar = async (minionId: string) => {
     const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 5000 });
     assert.ok(reply.ok);
     return toPlain(reply.pillar);
@@ -82,17 +82,21 @@ describe('moving a pillar tree', () => {
     assert.ok(lines.length >= 5);
     for (const line of lines) {
       const words = [...line.matchAll(/'([^']*)'|"([^"]*)"|(\S+)/gu)].map(
-        (found) => found[1] ?? found[2] ?? found[3] ?? '',
+        (match) => match[1] ?? match[2] ?? match[3] ?? '',
       );
       assert.equal(words[0], 'colonnade');
-      const ended = await colonnade(...words.slice(1));
-      assert.equal(ended.code, 0, `${line}\n${ended.stdout}${ended.stderr}`);
-      assert.ok(!`${ended.stdout}${ended.stderr}`.includes('battery staple'));
-      if (line.includes('--dry-run')) assert.match(ended.stderr, /pillars: \d+ new/u);
+      const result = await colonnade(...words.slice(1));
+      assert.equal(result.code, 0, `${line}\n${result.stdout}${result.stderr}`);
+      assert.ok(!`${result.stdout}${result.stderr}`.includes('battery staple'));
+      if (line.includes('--dry-run')) assert.match(result.stderr, /pillars: \d+ new/u);
     }
     // web-2 was never registered, so it joins its collection through the membership rule.
     for (const minion of ['web-1.example', 'web-2.example', 'db-1.example', 'db-2.example']) {
-      assert.deepEqual(await merged(minion), await saltPillar(dir.path, TREE, minion), minion);
+      assert.deepEqual(
+        await fetchMergedPillar(minion),
+        await compileSaltPillar(dir.path, TREE, minion),
+        minion,
+      );
     }
     const cache = {
       cache: {
@@ -102,11 +106,11 @@ describe('moving a pillar tree', () => {
         allowed: ['a.example', 'b.example'],
       },
     };
-    const { motd, umask, ntp, ssh } = (await saltPillar(dir.path, TREE, 'cache-1.example')) as Record<
+    const { motd, umask, ntp, ssh } = (await compileSaltPillar(dir.path, TREE, 'cache-1.example')) as Record<
       string,
       unknown
     >;
-    assert.deepEqual(await merged('cache-1.example'), {
+    assert.deepEqual(await fetchMergedPillar('cache-1.example'), {
       ...cache,
       cache_password: 'battery staple',
       motd,
@@ -135,16 +139,16 @@ describe('moving a pillar tree', () => {
       ["base:\n  '*': [a]\n", 'x:\n  on: 1\n', /a\.sls:2: a key that is a boolean/u],
       ["base:\n  '*': [a]\n", '_errors: 1\n', /reserved/u],
     ];
-    for (const [top, sls, says] of cases) {
+    for (const [top, sls, expectedError] of cases) {
       await writeFile(path.join(tree, 'top.sls'), top);
       await writeFile(path.join(tree, 'a.sls'), sls);
-      const ended = await colonnade('import', '--salt-tree', tree, '--master', MASTER, '--yes');
-      assert.equal(ended.code, 7, ended.stderr);
-      assert.match(ended.stderr, says);
-      assert.match(ended.stderr, /nothing was sent/u);
+      const result = await colonnade('import', '--salt-tree', tree, '--master', MASTER, '--yes');
+      assert.equal(result.code, 7, result.stderr);
+      assert.match(result.stderr, expectedError);
+      assert.match(result.stderr, /nothing was sent/u);
     }
     await writeFile(path.join(tree, 'a.sls'), 'x: 1\n');
-    const wrong: [args: string[], says: RegExp][] = [
+    const invalidCases: [args: string[], says: RegExp][] = [
       [['--salt-tree', tree], /--master/u],
       [['--salt-tree', tree, '--master', MASTER, '--secret', '*passwrd*'], /no pillar name matches/u],
       [['--salt-tree', tree, '--master', MASTER, '--collection', 'web*'], /TARGET=ID/u],
@@ -153,10 +157,10 @@ describe('moving a pillar tree', () => {
       [['--minion-yaml', path.join(tree, 'a.sls')], /--master/u],
       [['estate.yaml', '--secret', 'x'], /are for --salt-tree/u],
     ];
-    for (const [args, says] of wrong) {
-      const ended = await colonnade('import', ...args, '--yes');
-      assert.equal(ended.code, 2, ended.stderr);
-      assert.match(ended.stderr, says);
+    for (const [args, expectedError] of invalidCases) {
+      const result = await colonnade('import', ...args, '--yes');
+      assert.equal(result.code, 2, result.stderr);
+      assert.match(result.stderr, expectedError);
     }
     assert.equal((await colonnade('export', '--format', 'json')).stdout, before.stdout);
   });

@@ -48,7 +48,7 @@ test("a new or changed host gets exactly Salt's pillar or an error", {
     },
   });
   const settings = { masters, seed, folder: folder.path, token_file: secrets.adminTokenFile };
-  const ended = Promise.all([once(checker, 'close'), text(checker.stderr)]);
+  const completion = Promise.all([once(checker, 'close'), text(checker.stderr)]);
   checker.stdin.end(JSON.stringify(settings));
   // Each tree is a test of its own, because the runner stops a file that stays silent.
   let checked = 0;
@@ -63,7 +63,7 @@ test("a new or changed host gets exactly Salt's pillar or an error", {
       assert.ok(report.faults.length === 0, report.faults.join('\n')),
     );
   }
-  const [[code], stderr] = await ended;
+  const [[code], stderr] = await completion;
   assert.equal(code, 0, `seed ${seed}: ${stderr}`);
   assert.equal(checked, masters.length);
 });

@@ -25,7 +25,7 @@ const MINIONS = {
   'db-1': { os_family: 'Debian' },
   'reports-1': { os_family: 'RedHat', roles: ['postgres'] },
 };
-const RUNNING = 'mail-1';
+const RUNNING_MINION = 'mail-1';
 const OTHER_SOURCE = { cmd_json: `echo '{"rack": "r7", "place": "unknown"}'` };
 const SECRETS = /hash-of-the-operator|password-of-the-shop|opened-by-gpg|only-of-ann|in-the-vault|i\/8AAQ/u;
 const ONLY_CIPHERTEXT = /^#!gpg\|yaml\n-----BEGIN PGP MESSAGE-----\n[\w+/=\n]+-----END PGP MESSAGE-----\n$/u;
@@ -45,73 +45,83 @@ let salt: Salt;
 let itemsFromFiles: string;
 const highstates = new Map<string, string>();
 
-const fileOf = (...parts: string[]) => path.join(salt.dir, ...parts);
-const readConfig = async (role: string) => JSON.parse(await readFile(fileOf('etc', role), 'utf8'));
-const stored = async (route: string) => orderedText((await world.api.call('GET', route)).value ?? null);
+const resolvePath = (...segments: string[]) => path.join(salt.dir, ...segments);
+const readConfig = async (role: string) => JSON.parse(await readFile(resolvePath('etc', role), 'utf8'));
+const fetchStored = async (route: string) => orderedText((await world.api.call('GET', route)).value ?? null);
 
 async function configureMaster(changes: object): Promise<void> {
-  await writeFile(fileOf('etc', 'master'), JSON.stringify({ ...(await readConfig('master')), ...changes }));
+  await writeFile(
+    resolvePath('etc', 'master'),
+    JSON.stringify({ ...(await readConfig('master')), ...changes }),
+  );
 }
 
 /** Runs `salt-call` as a minion with its own key. */
 async function callAs(id: string, grains: object, ...args: string[]): Promise<string> {
-  const own = { id, grains, pki_dir: fileOf(id, 'pki'), cachedir: fileOf(id, 'cache') };
-  await mkdir(fileOf(id), { recursive: true });
-  await writeFile(fileOf(id, 'minion'), JSON.stringify({ ...(await readConfig('minion')), ...own }));
-  const { value, text } = await salt.saltCall('-c', fileOf(id), ...args);
+  const minionConfig = { id, grains, pki_dir: resolvePath(id, 'pki'), cachedir: resolvePath(id, 'cache') };
+  await mkdir(resolvePath(id), { recursive: true });
+  await writeFile(
+    resolvePath(id, 'minion'),
+    JSON.stringify({ ...(await readConfig('minion')), ...minionConfig }),
+  );
+  const { value, text } = await salt.saltCall('-c', resolvePath(id), ...args);
   return JSON.stringify(value) ?? text;
 }
 
 /** The pillar that a minion gets when it starts. A template shows it, because Salt 3008 masks `pillar.raw`. */
-async function firstPillarOf(id: string, grains: object): Promise<string> {
-  await writeFile(fileOf('pillar.jinja'), '#!jinja|json\n{{ pillar | json(sort_keys=False) }}');
-  return await callAs(id, grains, 'slsutil.renderer', fileOf('pillar.jinja'));
+async function fetchInitialPillar(id: string, grains: object): Promise<string> {
+  await writeFile(resolvePath('pillar.jinja'), '#!jinja|json\n{{ pillar | json(sort_keys=False) }}');
+  return await callAs(id, grains, 'slsutil.renderer', resolvePath('pillar.jinja'));
 }
 
 async function run(command: 'export' | 'compare', ...args: string[]) {
-  const token = command === 'export' ? [fileOf('secrets', 'api')] : [];
+  const token = command === 'export' ? [resolvePath('secrets', 'api')] : [];
   const { code, value, text } = await salt.saltRun(`colonnade.${command}`, ...token, 'workers=2', ...args);
   assert.doesNotMatch(text, SECRETS);
   assert.equal(typeof value, 'object', text);
   return { ...(value as Report), code, text };
 }
 
-const inKeyring = (program: string, args: string[], input: string | Buffer = '') =>
-  execFileSync(program, ['--homedir', fileOf('etc', 'gpgkeys'), ...args], {
+const runWithKeyring = (program: string, args: string[], input: string | Buffer = '') =>
+  execFileSync(program, ['--homedir', resolvePath('etc', 'gpgkeys'), ...args], {
     input,
     stdio: 'pipe',
   }).toString();
 
-const encrypted = (plain: string | Buffer) =>
-  JSON.stringify(inKeyring('gpg', ['--armor', '--encrypt', '-r', 'master'], plain));
+const encrypt = (plain: string | Buffer) =>
+  JSON.stringify(runWithKeyring('gpg', ['--armor', '--encrypt', '-r', 'master'], plain));
 
 /** The running minion's pillar, as serialized by Python. */
-async function itemsOfRunning(): Promise<string> {
+async function readRunningMinionPillar(): Promise<string> {
   const { code, text } = await salt.salt('--out=pprint', 'pillar.items', ...salt.unmask);
   assert.equal(code, 0, text);
   return text.replace(/'colonnade': \{[^}]*\},\s*/u, '');
 }
 
 /** Secrets among plain fields, a file that is encrypted as a whole, and types that JSON doesn't have. */
-async function addFilesOfRunning(): Promise<void> {
+async function addRunningMinionFiles(): Promise<void> {
   const relay = `#!yaml|gpg
 relay:
   port: 25
-  login: ${encrypted('opened-by-gpg')}
+  login: ${encrypt('opened-by-gpg')}
   accounts:
-    - {name: ann, word: ${encrypted('only-of-ann')}}
-    - {name: bob, word: ${encrypted('bob')}}
-  keystore: ${encrypted(Buffer.from('8bff0001', 'hex'))}
+    - {name: ann, word: ${encrypt('only-of-ann')}}
+    - {name: bob, word: ${encrypt('bob')}}
+  keystore: ${encrypt(Buffer.from('8bff0001', 'hex'))}
 redis: {6379: {maxmemory: 1gb}, '6379': text, '!mask': 18446744073709551615}
 `;
-  await writeFile(fileOf('pillars', 'relay.sls'), relay);
-  const vault = JSON.parse(encrypted('vault: {a: in-the-vault}\nslots: {1: in-the-vault}'));
-  await writeFile(fileOf('pillars', 'vault.sls'), `#!gpg|yaml\n${vault}`);
-  await appendFile(fileOf('pillars', 'top.sls'), "  'mail-*': [relay, vault]\n");
+  await writeFile(resolvePath('pillars', 'relay.sls'), relay);
+  const vault = JSON.parse(encrypt('vault: {a: in-the-vault}\nslots: {1: in-the-vault}'));
+  await writeFile(resolvePath('pillars', 'vault.sls'), `#!gpg|yaml\n${vault}`);
+  await appendFile(resolvePath('pillars', 'top.sls'), "  'mail-*': [relay, vault]\n");
 }
 
 /** Gives a minion its own pillar until the result is disposed of. */
-async function givePillar(name: string, outline: object, minion = RUNNING): Promise<AsyncDisposable> {
+async function addTemporaryPillar(
+  name: string,
+  outline: object,
+  minion = RUNNING_MINION,
+): Promise<AsyncDisposable> {
   const body = fromPlain({ tgt_type: 'minion', master: 'm1', minion_id: minion, name, outline });
   const { value = null } = await world.api.call('POST', '/pillars?force=true', body);
   const { pid } = toPlain(value) as { pid: string };
@@ -120,9 +130,9 @@ async function givePillar(name: string, outline: object, minion = RUNNING): Prom
 
 /** Adds ciphertext under harmless names: in an SLS, in an import, under an include's key, and for `decrypt_pillar`. */
 async function addEncryptedFiles(): Promise<void> {
-  await mkdir(fileOf('etc', 'gpgkeys'), { mode: 0o700 });
-  inKeyring('gpg', ['--batch', '--passphrase', '', '--quick-generate-key', 'master', 'future-default']);
-  const text = encrypted('opened-by-gpg');
+  await mkdir(resolvePath('etc', 'gpgkeys'), { mode: 0o700 });
+  runWithKeyring('gpg', ['--batch', '--passphrase', '', '--quick-generate-key', 'master', 'future-default']);
+  const text = encrypt('opened-by-gpg');
   const files = {
     'licence.sls': `#!yaml|gpg\nlicence: ${text}`,
     'postgres/direct.sls': `#!yaml|gpg\ndirect: ${text}`,
@@ -131,7 +141,7 @@ async function addEncryptedFiles(): Promise<void> {
     'postgres/included.sls': "include: [licence: {key: included}]\nplace: {{ pillar['rack'] }}",
     'postgres/late.sls': `late: ${text}`,
   };
-  for (const [name, content] of Object.entries(files)) await writeFile(fileOf('pillars', name), content);
+  for (const [name, content] of Object.entries(files)) await writeFile(resolvePath('pillars', name), content);
 }
 
 /** Adds a state that holds the whole pillar, so that comparing highstates compares pillars too. */
@@ -143,8 +153,8 @@ async function addPillarState(): Promise<void> {
       - {{ [name, pillar[name]] | json(sort_keys=False) }}
 {%- endfor %}
 `;
-  await writeFile(fileOf('states', 'whole_pillar.sls'), state);
-  await appendFile(fileOf('states', 'top.sls'), "  '*-*': [whole_pillar]\n");
+  await writeFile(resolvePath('states', 'whole_pillar.sls'), state);
+  await appendFile(resolvePath('states', 'top.sls'), "  '*-*': [whole_pillar]\n");
 }
 
 async function start(): Promise<void> {
@@ -154,7 +164,7 @@ async function start(): Promise<void> {
   salt = await startSalt({
     version,
     install: 'package',
-    minion: RUNNING,
+    minion: RUNNING_MINION,
     states: {},
     secrets: { api: secrets.adminToken },
     colonnade: () => ({}),
@@ -190,13 +200,13 @@ describe(`migrating a pillar tree from Salt ${version}`, {
 }, () => {
   before(start);
   after(async () => {
-    if (salt) inKeyring('gpgconf', ['--kill', 'gpg-agent']);
+    if (salt) runWithKeyring('gpgconf', ['--kill', 'gpg-agent']);
     await salt?.stop();
     await world?.[Symbol.asyncDispose]();
   });
 
   soakTest('a value that cannot be exported stops the import, and the error says what to do', async () => {
-    const file = fileOf('pillars', 'dmz.sls');
+    const file = resolvePath('pillars', 'dmz.sls');
     const original = await readFile(file, 'utf8');
     await writeFile(
       file,
@@ -215,13 +225,13 @@ describe(`migrating a pillar tree from Salt ${version}`, {
 
   test('the preview lists a collection for each file, points out secrets, and writes nothing', async () => {
     const sender = await world.api.call('POST', '/tokens', { sub: 'm1-inventories', inventories_of: 'm1' });
-    await writeFile(fileOf('secrets', 'inventory'), (sender.value as { token: string }).token, {
+    await writeFile(resolvePath('secrets', 'inventory'), (sender.value as { token: string }).token, {
       mode: 0o600,
     });
     const inventories = {
       inventory_grains: ['site'],
-      inventory_token_file: fileOf('secrets', 'inventory'),
-      api_token_file: fileOf('secrets', 'api'),
+      inventory_token_file: resolvePath('secrets', 'inventory'),
+      api_token_file: resolvePath('secrets', 'api'),
     };
     await configureMaster({ colonnade: { ...(await readConfig('master')).colonnade, ...inventories } });
     const write = writeEstate(world.api);
@@ -229,11 +239,11 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     const { code, text, collections, secrets, warnings, not_proved } = await run(
       'export',
       'cached=True',
-      `skip=${RUNNING}`,
+      `skip=${RUNNING_MINION}`,
     );
     await write.remove(pid);
     assert.match(String(warnings.at(-1)), /^only Colonnade has these pillars.*: stranger$/u, text);
-    assert.match(await stored('/masters/m1/minions'), /"items":\[\]/u);
+    assert.match(await fetchStored('/masters/m1/minions'), /"items":\[\]/u);
     assert.equal(code, 0, text);
     assert.deepEqual(Object.keys(collections), [
       ...[
@@ -269,16 +279,16 @@ describe(`migrating a pillar tree from Salt ${version}`, {
         reason: 'uses pillar',
       },
     ]);
-    assert.match(await stored('/collections'), /"items":\[\]/u);
+    assert.match(await fetchStored('/collections'), /"items":\[\]/u);
   });
 
   test('errors of the runners are reported without a traceback', async () => {
-    await writeFile(fileOf('secrets', 'wrong'), 'wrong', { mode: 0o600 });
-    const { code, text } = await salt.saltRun('colonnade.export', fileOf('secrets', 'wrong'));
+    await writeFile(resolvePath('secrets', 'wrong'), 'wrong', { mode: 0o600 });
+    const { code, text } = await salt.saltRun('colonnade.export', resolvePath('secrets', 'wrong'));
     assert.match(text, /answered 401.*the token is wrong/u);
-    const missing = await salt.saltRun('colonnade.inventory', `hosts=${fileOf('missing')}`);
+    const missing = await salt.saltRun('colonnade.inventory', `hosts=${resolvePath('missing')}`);
     const { problems, outputter } = missing.value as Report & { outputter: string };
-    const cause = `${fileOf('missing')}: No such file or directory (Salt runs as the user root)`;
+    const cause = `${resolvePath('missing')}: No such file or directory (Salt runs as the user root)`;
     assert.deepEqual(problems, [`COLONNADE_MISCONFIGURED: the hosts= file cannot be read: ${cause}`]);
     // Salt uses the outputter named in the result, unless --out overrides it.
     const unknown = await salt.saltRun('colonnade.explain', 'nobody', `--out=${outputter}`);
@@ -300,14 +310,14 @@ describe(`migrating a pillar tree from Salt ${version}`, {
   });
 
   test('the runner sends the inventory of a running minion', async () => {
-    const { value, text } = await salt.saltRun('colonnade.inventory', RUNNING);
+    const { value, text } = await salt.saltRun('colonnade.inventory', RUNNING_MINION);
     assert.deepEqual(value, { sent: 1 }, text);
-    assert.match(await stored(`/masters/m1/minions/${RUNNING}/inventory`), /"kernel":"Linux"/u);
+    assert.match(await fetchStored(`/masters/m1/minions/${RUNNING_MINION}/inventory`), /"kernel":"Linux"/u);
   });
 
   test('one command imports, seals the secrets and compares every minion', async () => {
-    await addFilesOfRunning();
-    itemsFromFiles = await itemsOfRunning();
+    await addRunningMinionFiles();
+    itemsFromFiles = await readRunningMinionPillar();
     const { code, text, summary, secrets, shared } = await run('export', 'apply=True');
     assert.equal(code, 0, text);
     assert.equal(secrets.vault, 'its file is encrypted as a whole');
@@ -318,7 +328,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     );
     assert.match(summary, /All 5 minions get the same/u);
     assert.match(text, /rendered 5 of 5 minions/u);
-    assert.doesNotMatch(await stored('/explain?master=m1&minion_id=db-1'), SECRETS);
+    assert.doesNotMatch(await fetchStored('/explain?master=m1&minion_id=db-1'), SECRETS);
   });
 
   soakTest('a second export keeps the names of its shared secrets', async () => {
@@ -334,8 +344,8 @@ describe(`migrating a pillar tree from Salt ${version}`, {
 
   test('the comparison finds a value that differs', async () => {
     const write = writeEstate(world.api);
-    const own = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
-    const { pid } = await write.pillar(own, 'nginx', { sample_rate: 1n });
+    const minionTarget = { tgt_type: 'minion', master: 'm1', minion_id: 'web-1' };
+    const { pid } = await write.pillar(minionTarget, 'nginx', { sample_rate: 1n });
     const { code, problems, summary } = await run('compare', 'cached=True');
     if (isSoakTest) {
       await configureMaster({ ext_pillar: [OTHER_SOURCE, { colonnade: {} }] });
@@ -348,24 +358,24 @@ describe(`migrating a pillar tree from Salt ${version}`, {
   });
 
   test('every highstate is unchanged after the files are removed', async () => {
-    await writeFile(fileOf('pillars', 'top.sls'), '');
+    await writeFile(resolvePath('pillars', 'top.sls'), '');
     await configureMaster({ ext_pillar: [OTHER_SOURCE, { colonnade: {} }], minion_data_cache: false });
     await salt.restartMaster({ library: true });
     for (const [id, grains] of Object.entries(MINIONS))
       assert.equal(await callAs(id, grains, 'state.show_highstate'), highstates.get(id));
-    const { local } = JSON.parse(await firstPillarOf('db-1', MINIONS['db-1']));
-    const opened = [local.direct, local.imported.one, local.included.licence, local.late];
-    assert.deepEqual([local.place, ...new Set(opened)], ['r7', 'opened-by-gpg']);
+    const { local } = JSON.parse(await fetchInitialPillar('db-1', MINIONS['db-1']));
+    const decrypted = [local.direct, local.imported.one, local.included.licence, local.late];
+    assert.deepEqual([local.place, ...new Set(decrypted)], ['r7', 'opened-by-gpg']);
   });
 
   test('pillar.items is unchanged, including its Python types', async () => {
     for (const part of ["b'\\x8b\\xff\\x00\\x01'", "6379: {'maxmemory'", "'!mask': 18446744073709551615"])
       assert.ok(itemsFromFiles.includes(part), itemsFromFiles);
-    assert.equal(await itemsOfRunning(), itemsFromFiles);
+    assert.equal(await readRunningMinionPillar(), itemsFromFiles);
   });
 
   test('explain masks only the secret fields, and a repeated password is stored once', async () => {
-    const { text } = await salt.saltRun('--out=colonnade', 'colonnade.explain', RUNNING);
+    const { text } = await salt.saltRun('--out=colonnade', 'colonnade.explain', RUNNING_MINION);
     assert.doesNotMatch(text, SECRETS);
     for (const line of [
       'relay = {"port": 25, "login": *******, "accounts": [{"name": "ann", "word": *******}, {"name": "bob", "word": *******}], "keystore": *******}',
@@ -379,8 +389,8 @@ describe(`migrating a pillar tree from Salt ${version}`, {
   });
 
   test('state.apply refuses to run after a forced write breaks a reference', async () => {
-    await writeFile(fileOf('states', 'nothing.sls'), 'nothing: test.nop');
-    await using _ = await givePillar('broken', { '!ref': 'nowhere' });
+    await writeFile(resolvePath('states', 'nothing.sls'), 'nothing: test.nop');
+    await using _ = await addTemporaryPillar('broken', { '!ref': 'nowhere' });
     const { text } = await salt.salt('state.apply', 'nothing');
     assert.match(text, /Pillar failed to render.*COLONNADE_BAD_REQUEST/su);
     assert.doesNotMatch(text, /"result"/u);
@@ -388,28 +398,32 @@ describe(`migrating a pillar tree from Salt ${version}`, {
 
   test('the minion receives a generated SSH key and a certificate', async () => {
     await world.api.call('POST', '/authorities', { name: 'internal', hosts: ['m1/*'] });
-    await using _ = await givePillar('made', {
+    await using _ = await addTemporaryPillar('made', {
       ssh: { '!generate': { type: 'ssh-key' } },
       tls: { '!generate': { type: 'certificate', per: 'minion', ca: 'internal' } },
     });
     const { value, text } = await salt.salt('pillar.items', ...salt.unmask);
-    type Made = { ssh: { private: string; public: string }; tls: { key: string; cert: string } };
-    const { ssh, tls } = (value as Record<string, { made?: Made }>)[RUNNING]?.made ?? assert.fail(text);
-    await writeFile(fileOf('id_ed25519'), ssh.private, { mode: 0o600 });
-    const [, derived] = execFileSync('ssh-keygen', ['-y', '-f', fileOf('id_ed25519')])
+    type GeneratedValues = { ssh: { private: string; public: string }; tls: { key: string; cert: string } };
+    const { ssh, tls } =
+      (value as Record<string, { made?: GeneratedValues }>)[RUNNING_MINION]?.made ?? assert.fail(text);
+    await writeFile(resolvePath('id_ed25519'), ssh.private, { mode: 0o600 });
+    const [, derived] = execFileSync('ssh-keygen', ['-y', '-f', resolvePath('id_ed25519')])
       .toString()
       .split(/\s/u);
     assert.equal(ssh.public.split(/\s/u)[1], derived);
     const certificate = new X509Certificate(tls.cert);
-    assert.ok(certificate.checkHost(RUNNING) && certificate.checkPrivateKey(createPrivateKey(tls.key)));
+    assert.ok(
+      certificate.checkHost(RUNNING_MINION) && certificate.checkPrivateKey(createPrivateKey(tls.key)),
+    );
   });
 
   test('on its first request, a new minion gets the same pillar as one with a similar ID and grains', async () => {
     const grains = MINIONS['web-2'];
-    const pillarOf = async (id: string) => (await firstPillarOf(id, grains)).replace(/"clock":\d+/u, '');
-    const first = await pillarOf('web-3');
+    const fetchPillar = async (id: string) =>
+      (await fetchInitialPillar(id, grains)).replace(/"clock":\d+/u, '');
+    const first = await fetchPillar('web-3');
     assert.match(first, /"Port":2222/u);
-    assert.equal(first, await pillarOf('web-2'));
+    assert.equal(first, await fetchPillar('web-2'));
   });
 
   test("GitLab's job shows which states a pillar change affects", () => diffStatesInCi(version, 'gitlab'));
@@ -418,36 +432,37 @@ describe(`migrating a pillar tree from Salt ${version}`, {
   test('a branch is tried on a real minion without its stand-ins', () => tryBranchOnMinion(version, salt));
 
   test('after render --gpg, a master without Colonnade gives every minion its original pillar', async () => {
-    await using cli = await bundledCli({ ...environmentOf(world), GNUPGHOME: fileOf('etc', 'gpgkeys') });
-    const succeed = async (line: string, env: Record<string, string> = {}) => {
+    await using cli = await bundledCli({ ...environmentOf(world), GNUPGHOME: resolvePath('etc', 'gpgkeys') });
+    const runOk = async (line: string, env: Record<string, string> = {}) => {
       const { code, stdout, stderr } = await cli.pipe(line.split(' '), { env });
       assert.equal(code, 0, stderr);
       return stdout;
     };
-    const as = (user: string) => ({ COLONNADE_TOKEN_FILE: path.join(cli.dir, user, 'token') });
-    const render = `render --out ${fileOf('rendered')} --gpg master`;
-    const made = {
+    const asUser = (user: string) => ({ COLONNADE_TOKEN_FILE: path.join(cli.dir, user, 'token') });
+    const render = `render --out ${resolvePath('rendered')} --gpg master`;
+    const recipes = {
       word: { '!generate': { type: 'password', previous: true } },
       tls: { '!generate': { type: 'certificate', per: 'minion', ca: 'internal' } },
       site: { '!ref': 'colonnade:grains:site' },
     };
-    await using _ = await givePillar('made', made, 'web-3');
-    const highstateOfNew = () => callAs('web-3', MINIONS['web-2'], 'state.show_highstate', 'pillarenv=auto');
-    const fromColonnade = await highstateOfNew();
+    await using _ = await addTemporaryPillar('made', recipes, 'web-3');
+    const showNewMinionHighstate = () =>
+      callAs('web-3', MINIONS['web-2'], 'state.show_highstate', 'pillarenv=auto');
+    const fromColonnade = await showNewMinionHighstate();
     assert.match(fromColonnade, /BEGIN PRIVATE KEY/u);
 
-    await succeed(
+    await runOk(
       'token create partial --role viewer --scope secret-reader:collections=m1.00-shared --save partial',
     );
-    const refused = await cli.pipe(render.split(' '), { env: as('partial') });
+    const refused = await cli.pipe(render.split(' '), { env: asUser('partial') });
     assert.match(`${refused.code} ${refused.stderr}`, /^4 .*secret:reveal for the whole estate/u);
-    await succeed('token create leaver --role secret-reader --save leaver');
-    assert.match(await succeed(render, as('leaver')), /Wrote the pillars of 6 minions of m1 .*flat/su);
-    for (const name of await readdir(fileOf('rendered', 'minions')))
+    await runOk('token create leaver --role secret-reader --save leaver');
+    assert.match(await runOk(render, asUser('leaver')), /Wrote the pillars of 6 minions of m1 .*flat/su);
+    for (const name of await readdir(resolvePath('rendered', 'minions')))
       if (name.endsWith('.sls'))
-        assert.match(await readFile(fileOf('rendered', 'minions', name), 'utf8'), ONLY_CIPHERTEXT);
+        assert.match(await readFile(resolvePath('rendered', 'minions', name), 'utf8'), ONLY_CIPHERTEXT);
     await waitFor('the reveals to appear in exposure', async () => {
-      const exposed = await succeed('exposure --user leaver');
+      const exposed = await runOk('exposure --user leaver');
       return ['vault', 'shared/direct', 'accounts:0:word', 'generated/'].every((part) =>
         exposed.includes(part),
       );
@@ -456,7 +471,7 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     const manual = await readFile(path.join(import.meta.dirname, '../../docs/salt/leave.md'), 'utf8');
     const [roots = ''] = /pillar_roots:\n.*/u.exec(manual) ?? [];
     await configureMaster({
-      ...parse(roots.replace(/\/srv[\w/-]+/u, fileOf('rendered'))),
+      ...parse(roots.replace(/\/srv[\w/-]+/u, resolvePath('rendered'))),
       minion_data_cache: true,
     });
     // The newest minion has never left its grains in the master's cache.
@@ -467,8 +482,8 @@ describe(`migrating a pillar tree from Salt ${version}`, {
     await salt.restartMaster({ library: false });
     for (const [id, grains] of Object.entries(MINIONS))
       assert.equal(await callAs(id, grains, 'state.show_highstate'), highstates.get(id));
-    assert.equal(await highstateOfNew(), fromColonnade);
-    assert.equal(await itemsOfRunning(), itemsFromFiles);
+    assert.equal(await showNewMinionHighstate(), fromColonnade);
+    assert.equal(await readRunningMinionPillar(), itemsFromFiles);
   });
 
   test(

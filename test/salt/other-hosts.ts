@@ -10,13 +10,13 @@ import { MINION, type Scene, SECRET } from './scenario.ts';
 
 type Host = { id: string; release?: string; isSealed: boolean };
 
-async function compileOn(scene: Scene, { id, release = CHECKOUT, isSealed }: Host) {
-  const config = JSON.parse(await readFile(path.join(scene.dir, 'etc', 'master'), 'utf8'));
+async function compileOn(scenario: Scene, { id, release = CHECKOUT, isSealed }: Host) {
+  const config = JSON.parse(await readFile(path.join(scenario.dir, 'etc', 'master'), 'utf8'));
   const { bridge_key, ...options } = config.ext_pillar[0].colonnade;
   const colonnade = { ...options, budget_ms: 10_000, ...(isSealed && { bridge_key }) };
   const module_dirs = [path.join(release, 'infra/salt/colonnade_salt')];
   return await compilePillar(
-    path.join(scene.dir, id),
+    path.join(scenario.dir, id),
     { id, module_dirs, ext_pillar: [{ colonnade }] },
     MINION,
   );
@@ -26,14 +26,14 @@ async function compileOn(scene: Scene, { id, release = CHECKOUT, isSealed }: Hos
  * Both hosts share a token and a `bridge_key`, but each negotiates its own session keys. One runs the last release's
  * module, and the soak run adds a host with 0.4's.
  */
-export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
+export async function checkTwoSealedHosts(scenario: Scene): Promise<void> {
   const releases = {
     first: CHECKOUT,
     second: await unpackRelease(LAST_RELEASE),
     ...(isSoakTest && { third: await unpackRelease(RELEASES['0.4']) }),
   };
   const compiled = Object.entries(releases).map(([id, release]) =>
-    compileOn(scene, { id, release, isSealed: true }),
+    compileOn(scenario, { id, release, isSealed: true }),
   );
   for (const pillar of await Promise.all(compiled))
     assert.equal(pillar.db_password, SECRET, String(pillar._errors));
@@ -42,10 +42,10 @@ export async function checkTwoSealedHosts(scene: Scene): Promise<void> {
 /**
  * Checks that release 0.2's module still works when the mergers have a key, and never silently ignores `bridge_key`.
  */
-export async function checkOldModule(scene: Scene): Promise<void> {
+export async function checkOldModule(scenario: Scene): Promise<void> {
   const release = await unpackRelease(RELEASES['0.2']);
-  const plain = await compileOn(scene, { id: 'old', release, isSealed: false });
+  const plain = await compileOn(scenario, { id: 'old', release, isSealed: false });
   assert.equal(plain.db_password, SECRET, String(plain._errors));
-  const sealed = await compileOn(scene, { id: 'old', release, isSealed: true });
+  const sealed = await compileOn(scenario, { id: 'old', release, isSealed: true });
   assert.match(String(sealed._errors), /COLONNADE_MISCONFIGURED/u);
 }

@@ -14,8 +14,8 @@ import { followPage } from '../support/transcript.ts';
 import { waitFor } from '../support/wait-for.ts';
 import { reasonToSkip } from './full-stack.ts';
 
-const PATIENTLY = { limitMs: 90_000, everyMs: 250 };
-const read = (...parts: string[]) => readFile(path.resolve(import.meta.dirname, ...parts), 'utf8');
+const LONG_WAIT = { limitMs: 90_000, everyMs: 250 };
+const read = (...segments: string[]) => readFile(path.resolve(import.meta.dirname, ...segments), 'utf8');
 
 /** @param options.isThorough also sends large and damaged files, which takes minutes */
 export async function describePolicies(version: '3006' | '3008', { isThorough = true } = {}): Promise<void> {
@@ -23,43 +23,43 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
     skip: await reasonToSkip(),
     timeout: 1_200_000,
   }, () => {
-    const owned = new AsyncDisposableStack();
+    const resources = new AsyncDisposableStack();
     let world: TestStack;
     let salt: Salt;
     let sh: Shell;
     let home: string;
     /** Returns a page's first code block, with its paths redirected to the test's folder. */
-    const example = async (page: string) =>
+    const readExample = async (page: string) =>
       (/^```\w+\n(.*?)^```$/msu.exec(await read('../../docs', page))?.[1] ?? '').replaceAll(
         /\/etc\/(?:\w+\/)?/gu,
         `${home}/`,
       );
-    const put = (collection_id: string, name: string, value: object) =>
+    const putPillar = (collection_id: string, name: string, value: object) =>
       writeEstate(world.api).pillar({ tgt_type: 'collection', collection_id }, name, fromPlain(value));
-    const succeeds = async (running: Promise<SaltResult>) => {
+    const expectSuccess = async (running: Promise<SaltResult>) => {
       const { code, text } = await running;
       assert.equal(code, 0, text);
       return text;
     };
 
     before(async () => {
-      world = owned.use(
+      world = resources.use(
         await stackForTests({ env: { GENERATION_DEBOUNCE_MS: '50' }, maxSharedFilesBytes: 2 ** 26 }),
       );
-      const cli = owned.use(await bundledCli(environmentOf(world)));
+      const cli = resources.use(await bundledCli(environmentOf(world)));
       [home, sh] = [cli.dir, await openShell(cli)];
       const estate = writeEstate(world.api);
       const { redisUser: username, redisPassword: password } = await world.addMaster('m1');
       for (const id of ['web', 'shop']) await estate.collection(id);
       await estate.minion('m1', 'web-1', ['web', 'shop']);
-      await sh(await example('automation/policies.md'));
+      await sh(await readExample('automation/policies.md'));
       const identity = JSON.stringify({
         token: await enrolMaster(world, 'm1'),
         expires_at: Date.now() / 1000 + 900,
       });
       const { host, port } = world.stack.redis;
-      const [send = '', receive = ''] = (await example('automation/shared-files.md')).split(/^(?=\/)/mu);
-      salt = owned.use(
+      const [send = '', receive = ''] = (await readExample('automation/shared-files.md')).split(/^(?=\/)/mu);
+      salt = resources.use(
         await startSalt({
           version,
           install: 'folder',
@@ -87,15 +87,15 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
         }),
       );
     });
-    after(() => owned.disposeAsync());
+    after(() => resources.disposeAsync());
 
     test("the manual's example writes its files, and a second collection adds to it", async () => {
-      await put('shop', 'directive/hours', {
+      await putPillar('shop', 'directive/hours', {
         technique: 'banner/1.0',
         parameters: { line: 'Öffnet: "9" {{ h }}' },
       });
-      await put('shop', 'rule/shop', { directives: ['hours'] });
-      await succeeds(salt.salt('state.apply'));
+      await putPillar('shop', 'rule/shop', { directives: ['hours'] });
+      await expectSuccess(salt.salt('state.apply'));
       assert.equal(await read(home, 'motd'), 'Welcome\nÖffnet: "9" {{ h }}\n');
       assert.equal(await read(home, 'issue'), 'Managed by Salt\n');
     });
@@ -109,11 +109,14 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
       echo 'Not loaded' > techniques/system/banner/1.0/resource/header`);
       const rules = { R2: ['C2', 'B1', 'A2'], R1: ['B2', 'A1'], R0: ['C1'], R3: ['D1', 'D2'] };
       for (const [rule, directives] of Object.entries(rules)) {
-        await put('web', `rule/${rule}`, { directives });
+        await putPillar('web', `rule/${rule}`, { directives });
         for (const id of directives)
-          await put('web', `directive/${id}`, { technique: `${id[0]}/1`, priority: id === 'D2' ? 0 : 5 });
+          await putPillar('web', `directive/${id}`, {
+            technique: `${id[0]}/1`,
+            priority: id === 'D2' ? 0 : 5,
+          });
       }
-      await put('web', 'rule/R', { directives: ['gone'] });
+      await putPillar('web', 'rule/R', { directives: ['gone'] });
       const run = await salt.salt('state.apply');
       assert.equal((await read(home, 'order')).replaceAll('\n', ' '), 'C1 C2 A1 A2 B2 B1 D2 ', run.text);
       assert.equal(await read(home, 'issue'), 'Managed by Salt\n');
@@ -122,14 +125,14 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
         /discarded R3\/D1 .*R3\/D2 has the higher priority/,
       );
 
-      await put('shop', 'directive/A2', { technique: 'A/1', parameters: { changed: true } });
+      await putPillar('shop', 'directive/A2', { technique: 'A/1', parameters: { changed: true } });
       await waitFor(
         'the generation',
         async () => {
           const { value = null } = await world.api.call('GET', '/masters/m1/minions/web-1/policies');
           return orderedText(value).includes('"waiting":[]');
         },
-        PATIENTLY,
+        LONG_WAIT,
       );
       await writeFile(path.join(home, 'run.json'), JSON.stringify(run.value));
       const report = await sh('colonnade minion compliance m1 web-1 --returns run.json', 8);
@@ -145,7 +148,7 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
       await waitFor(
         'the generation',
         async () => /nothing pending/.test(await sh('colonnade explain web-1 --master m1')),
-        PATIENTLY,
+        LONG_WAIT,
       );
       const { text } = await salt.salt('state.apply');
       assert.equal(await read(home, 'issue'), 'Not loaded\n', text);
@@ -154,15 +157,15 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
     test("the manual's example shares a file between two minions", async () => {
       const content = randomBytes(1000);
       await writeFile(path.join(home, 'web-1.pem'), content);
-      await succeeds(salt.saltTo('*', 'saltutil.sync_all'));
+      await expectSuccess(salt.saltTo('*', 'saltutil.sync_all'));
       await followPage('automation/shared-files.md', {
         cwd: home,
         env: {},
         async adapt(command) {
-          const [, minion = '', ...words] = command.split(' ');
+          const [, minion = '', ...args] = command.split(' ');
           const { code, text } = await salt.saltTo(
             minion,
-            ...words,
+            ...args,
             '--out=highstate',
             '--no-color',
             '-t',
@@ -188,8 +191,8 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
       );
       await writeFile(path.join(home, 'web-1.pem'), content);
       for (const changes of [/"file": "shared/, /"changes": {}/]) {
-        assert.match(await succeeds(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '290')), changes);
-        assert.match(await succeeds(salt.salt('state.apply', 'receive', '-t', '290')), changes);
+        assert.match(await expectSuccess(salt.saltTo('ca-1', 'state.apply', 'send', '-t', '290')), changes);
+        assert.match(await expectSuccess(salt.salt('state.apply', 'receive', '-t', '290')), changes);
       }
       assert.ok(content.equals(await readFile(path.join(home, 'site.pem'))));
       await sh(`grep -rq colonnade-files/1 '${salt.dir}/master/cache/jobs'`);
@@ -201,7 +204,7 @@ export async function describePolicies(version: '3006' | '3008', { isThorough = 
     });
 
     test('forged, replayed, expired, truncated and misdirected files are refused', async () => {
-      const text = await succeeds(salt.saltTo('ca-1', 'bad_transfers.run', 'web-1', home, '-t', '290'));
+      const text = await expectSuccess(salt.saltTo('ca-1', 'bad_transfers.run', 'web-1', home, '-t', '290'));
       for (const refusal of [
         /"forged": ".*signature is not from/,
         /"edited": ".*signature is not from/,

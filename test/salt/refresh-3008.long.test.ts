@@ -18,7 +18,7 @@ const WEB = 'web-1';
 const DB = 'db-1';
 
 /** A pillar file for both minions, which shows whether a minion has refreshed its pillar. */
-const witness = (text: string) => `witness: ${text}\n`;
+const buildMarkerFile = (text: string) => `witness: ${text}\n`;
 
 describe('the engines of a sealed master with an identity refresh pillars and deliver tokens', {
   skip: await reasonToSkip(),
@@ -64,7 +64,7 @@ describe('the engines of a sealed master with an identity refresh pillars and de
         ],
       },
       states: { 'top.sls': "base:\n  'I@colonnade:collections:linux':\n    - linux\n" },
-      pillars: { 'top.sls': "base:\n  '*':\n    - app\n", 'app.sls': witness('first') },
+      pillars: { 'top.sls': "base:\n  '*':\n    - app\n", 'app.sls': buildMarkerFile('first') },
     });
   });
   after(async () => {
@@ -73,51 +73,56 @@ describe('the engines of a sealed master with an identity refresh pillars and de
   });
 
   /** Reads the value that the running minion has in memory, without fetching it from the master. */
-  const held = async (minion: string, name: string) => {
+  const readCachedValue = async (minion: string, name: string) => {
     const { value } = await salt.saltTo(minion, 'pillar.raw', name);
     return (value as Record<string, unknown> | undefined)?.[minion];
   };
-  const holds = (minion: string, name: string, wanted: string) =>
-    waitFor(`${name} of ${minion} to be ${wanted}`, async () => (await held(minion, name)) === wanted, {
-      limitMs: 180_000,
-      everyMs: 1000,
-    });
-  const untilRetried = () => {
+  const waitForCachedValue = (minion: string, name: string, expected: string) =>
+    waitFor(
+      `${name} of ${minion} to be ${expected}`,
+      async () => (await readCachedValue(minion, name)) === expected,
+      {
+        limitMs: 180_000,
+        everyMs: 1000,
+      },
+    );
+  const waitUntilRetried = () => {
     const cwd = path.join(salt.dir, 'master', 'cache');
     const areGone = () => globSync('colonnade-marks/*.json', { cwd }).length === 0;
     return waitFor('the marks to go', areGone, { limitMs: 180_000 });
   };
-  const setWitness = (text: string) => writeFile(path.join(salt.dir, 'pillars', 'app.sls'), witness(text));
-  const ofMinion = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
+  const setMarker = (text: string) =>
+    writeFile(path.join(salt.dir, 'pillars', 'app.sls'), buildMarkerFile(text));
+  const minionTarget = (id: string) => ({ tgt_type: 'minion', master: MASTER, minion_id: id });
 
   test('changing one pillar refreshes only its minion', async () => {
     motd = (await estate.pillar({ tgt_type: 'root' }, 'motd', 'hello')).pid;
-    for (const minion of [WEB, DB]) await holds(minion, 'motd', 'hello');
+    for (const minion of [WEB, DB]) await waitForCachedValue(minion, 'motd', 'hello');
     // If a request failed during startup, its retry would change the witness.
-    await untilRetried();
-    await setWitness('second');
-    await estate.pillar(ofMinion(WEB), 'own', 'of web');
-    await holds(WEB, 'own', 'of web');
-    assert.equal(await held(WEB, 'witness'), 'second');
-    assert.equal(await held(DB, 'witness'), 'first');
+    await waitUntilRetried();
+    await setMarker('second');
+    await estate.pillar(minionTarget(WEB), 'own', 'of web');
+    await waitForCachedValue(WEB, 'own', 'of web');
+    assert.equal(await readCachedValue(WEB, 'witness'), 'second');
+    assert.equal(await readCachedValue(DB, 'witness'), 'first');
   });
 
   test('a minion whose new policies a hook rejects is not refreshed, although others in its generation are', async () => {
     const check = path.join(world.stack.hooksDir, 'policy-generation-node-ready', '10-check');
     await writeFile(check, `#!/bin/sh\n[ "$RUDDER_NODE_ID" != ${DB} ]\n`, { mode: 0o755 });
-    await setWitness('third');
+    await setMarker('third');
     await estate.update(motd, 'changed');
-    await holds(WEB, 'motd', 'changed');
-    assert.equal(await held(DB, 'witness'), 'first');
-    assert.equal(await held(DB, 'motd'), 'hello');
+    await waitForCachedValue(WEB, 'motd', 'changed');
+    assert.equal(await readCachedValue(DB, 'witness'), 'first');
+    assert.equal(await readCachedValue(DB, 'motd'), 'hello');
   });
 
   test('a refresh that was due while Redis was down happens once it is back', async () => {
     const { redis } = world.stack;
     await redis.kill('SIGKILL');
-    await estate.pillar(ofMinion(WEB), 'later', 'yes');
+    await estate.pillar(minionTarget(WEB), 'later', 'yes');
     await redis.restart();
-    await holds(WEB, 'later', 'yes');
+    await waitForCachedValue(WEB, 'later', 'yes');
   });
 
   test("each of the master's refresh calls targets a single minion", async () => {
@@ -142,7 +147,8 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     await waitFor(
       'the list on the minion',
       async () =>
-        String(((await held(WEB, 'colonnade')) as { collections?: [] }).collections) === 'linux,web',
+        String(((await readCachedValue(WEB, 'colonnade')) as { collections?: [] }).collections) ===
+        'linux,web',
       { limitMs: 180_000, everyMs: 1000 },
     );
     const pinged = await salt.saltTo('-I', 'colonnade:collections:web', 'test.ping');
@@ -152,8 +158,8 @@ describe('the engines of a sealed master with an identity refresh pillars and de
   });
 
   test("a task's token is a private file on its minion that is renewed, and removed when the task ends", async () => {
-    const until = <T>(what: string, look: () => Promise<T>) =>
-      waitFor(what, look, { limitMs: 180_000, everyMs: 200 }).catch(async (cause) => {
+    const waitUntil = <T>(description: string, check: () => Promise<T>) =>
+      waitFor(description, check, { limitMs: 180_000, everyMs: 200 }).catch(async (cause) => {
         throw new Error((await readSaltLogs(salt)).match(/.*\[ERROR.*/gu)?.join('\n'), { cause });
       });
     await salt.salt('saltutil.sync_modules');
@@ -169,44 +175,44 @@ describe('the engines of a sealed master with an identity refresh pillars and de
     const file = path.join(folder, `task-${id}.jwt`);
     const read = () => readFile(file, 'utf8').catch(() => undefined);
 
-    const first = await until('the token', read);
-    await until('the next token', async () => (await read()) !== first);
+    const first = await waitUntil('the token', read);
+    await waitUntil('the next token', async () => (await read()) !== first);
     assert.equal((await stat(file)).mode & 0o777, 0o600);
-    const own = await createApiClient(world.stack.api.url, await readFile(file, 'utf8')).call(
+    const identityPillars = await createApiClient(world.stack.api.url, await readFile(file, 'utf8')).call(
       'GET',
       '/identity/pillars',
     );
-    assert.match(orderedText(own.value ?? null), /correct horse/u);
+    assert.match(orderedText(identityPillars.value ?? null), /correct horse/u);
 
     await world.api.call('POST', `/tasks/${id}/state`, { state: 'succeeded' });
-    await until('the file to go', async () => (await readdir(folder)).length === 0);
+    await waitUntil('the file to go', async () => (await readdir(folder)).length === 0);
     const holders = path.join(salt.dir, 'master', 'cache', 'colonnade', 'task-token-holders');
-    await until('the minion to confirm', async () => (await readFile(holders, 'utf8')) === '[]');
+    await waitUntil('the minion to confirm', async () => (await readFile(holders, 'utf8')) === '[]');
     const { text } = await salt.saltRun('jobs.list_jobs', 'search_function=colonnade_tasks.sync');
     assert.deepEqual([text.includes(`"${WEB}"`), text.includes(`"${DB}"`)], [true, false]);
     assert.ok(!`${text}${await readSaltLogs(salt)}`.includes(String(first)));
   });
 
   test('a schedule that a refresh removed during an outage returns by itself', async () => {
-    const beat = { function: 'test.true', hours: 1n, run_on_start: false };
-    const untilScheduled = (isWanted: boolean) =>
+    const scheduledJob = { function: 'test.true', hours: 1n, run_on_start: false };
+    const waitForSchedule = (shouldExist: boolean) =>
       waitFor(
-        `the schedule to ${isWanted ? 'appear' : 'disappear'}`,
+        `the schedule to ${shouldExist ? 'appear' : 'disappear'}`,
         async () => {
           const { code, text } = await salt.salt('schedule.list');
-          return code === 0 && text.includes('test.true') === isWanted;
+          return code === 0 && text.includes('test.true') === shouldExist;
         },
         { limitMs: 180_000, everyMs: 3000 },
       );
-    await estate.pillar(ofMinion(WEB), 'schedule', { beat });
-    await untilScheduled(true);
+    await estate.pillar(minionTarget(WEB), 'schedule', { beat: scheduledJob });
+    await waitForSchedule(true);
     const [merger] = world.stack.mergers;
     await merger?.kill('SIGTERM');
     await salt.salt('saltutil.refresh_pillar');
-    await untilScheduled(false);
+    await waitForSchedule(false);
     await merger?.restart();
-    await untilScheduled(true);
-    await untilRetried();
+    await waitForSchedule(true);
+    await waitUntilRetried();
   });
 
   soakTest('the package survives a sync, on the master and on a masterless minion', async () => {

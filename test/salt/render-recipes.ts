@@ -13,10 +13,12 @@ type Files = Readonly<Record<string, string>>;
 
 const EXAMPLES = path.join(import.meta.dirname, '..', '..', 'docs', 'examples');
 
-async function openBranch(owned: AsyncDisposableStack, version: SaltVersion, main: Files, branch: Files) {
+async function openBranch(resources: AsyncDisposableStack, version: SaltVersion, main: Files, branch: Files) {
   const requirements = await readRequirements(path.join(import.meta.dirname, `requirements-${version}.txt`));
   const bin = path.dirname(await ensureVenv(`salt-${version}`, requirements));
-  const cli = owned.use(await bundledCli({ PATH: `${bin}:${process.env.PATH}`, PYTHONWARNINGS: 'ignore' }));
+  const cli = resources.use(
+    await bundledCli({ PATH: `${bin}:${process.env.PATH}`, PYTHONWARNINGS: 'ignore' }),
+  );
   const shell = await openShell(cli);
   await cp(EXAMPLES, cli.dir, { recursive: true });
   const commit = async (files: Files) => {
@@ -35,31 +37,31 @@ async function openBranch(owned: AsyncDisposableStack, version: SaltVersion, mai
 
 /** Runs the `states` job of one of the CI examples. */
 export async function diffStatesInCi(version: SaltVersion, platform: 'github' | 'gitlab'): Promise<void> {
-  await using owned = new AsyncDisposableStack();
-  const web = (workers: number) =>
+  await using resources = new AsyncDisposableStack();
+  const buildWebCollection = (workers: number) =>
     `rule: {field: minion_id, op: glob, pattern: "web-*"}\npillars: {app: {workers: ${workers}}}`;
-  const app = (line: string) => `${line}
+  const buildAppState = (line: string) => `${line}
 login: {test.nop: [word: {{ pillar.word }}]}
 {% if 'app' in pillar %}
 app: {test.nop: [workers: {{ pillar.app.workers }}, site: {{ grains.site }}]}
 {% endif %}`;
   const { shell, commit } = await openBranch(
-    owned,
+    resources,
     version,
     {
       'estate/base.yaml': 'pillars: {word: !generate password}',
       'estate/minions/m1/db-1.example.yaml': 'pillars: {role: db}',
       'estate/minions/m2/db-2.example.yaml': 'pillars: {role: db}',
       'estate/envs/dev.yaml': 'pillars: {role: dev}',
-      'estate/collections/web.yaml': web(8),
+      'estate/collections/web.yaml': buildWebCollection(8),
       'grains.json': JSON.stringify({ 'web-1.example': { site: 'dmz' }, 'db-1.example': { site: 'lan' } }),
       'salt/top.sls': "base: {'*': [colonnade.guard, app]}",
-      'salt/app.sls': app(''),
+      'salt/app.sls': buildAppState(''),
     },
     {
-      'estate/collections/web.yaml': web(16),
+      'estate/collections/web.yaml': buildWebCollection(16),
       'salt/_modules/acme.py': 'def nothing():\n    return ""\n',
-      'salt/app.sls': app("{{ salt['acme.nothing']() }}"),
+      'salt/app.sls': buildAppState("{{ salt['acme.nothing']() }}"),
     },
   );
   if (platform === 'github') {
@@ -79,7 +81,7 @@ app: {test.nop: [workers: {{ pillar.app.workers }}, site: {{ grains.site }}]}
   assert.match(output, /^\+\+\+ after\/web-1\.example.*"__id__": "app".*"site": "dmz"/msu);
   assert.doesNotMatch(output, /after\/db-1/u);
   if (platform === 'gitlab') return;
-  await commit({ 'salt/app.sls': app('{{ pillar.missing }}') });
+  await commit({ 'salt/app.sls': buildAppState('{{ pillar.missing }}') });
   assert.match(
     await shell('ci/diff-states.sh main db-1.example --master m1 || echo failed'),
     /missing.*failed/su,
@@ -88,7 +90,7 @@ app: {test.nop: [workers: {{ pillar.app.workers }}, site: {{ grains.site }}]}
 
 /** Tries a branch on the running minion, whose real pillar has `relay` with a port and a secret login. */
 export async function tryBranchOnMinion(version: SaltVersion, salt: Salt): Promise<void> {
-  await using owned = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   const file = `estate/minions/m1/${salt.minion}.yaml`;
   const changed = `pillars:
   relay:
@@ -98,11 +100,11 @@ export async function tryBranchOnMinion(version: SaltVersion, salt: Salt): Promi
     ssh: !generate ssh-key
     banner: {25: "it's # {{ 1 }}\\nhere"}`;
   const before = { [file]: 'pillars:\n  relay:\n    port: 25\n    tls: true\n    login: !secret\n' };
-  const { shell } = await openBranch(owned, version, before, { [file]: changed });
+  const { shell } = await openBranch(resources, version, before, { [file]: changed });
 
   const [top, marker] = [path.join(salt.dir, 'states', 'top.sls'), path.join(salt.dir, 'applied')];
   const original = await readFile(top);
-  owned.defer(() => writeFile(top, original));
+  resources.defer(() => writeFile(top, original));
   await writeFile(top, "base: {'*': [tried]}");
   const state = `{% set relay = pillar.relay %}
 shown: {test.succeed_without_changes: [name: {{ [relay.port, relay.login, relay.banner[25], relay | sort | join(' ')] | join('|') | json }}]}

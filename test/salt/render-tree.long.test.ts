@@ -84,8 +84,14 @@ async function compareWithSalt(version: string, isIncluded = false): Promise<voi
   const requirements = await readRequirements(path.join(import.meta.dirname, `requirements-${version}.txt`));
   const python = await ensureVenv(`salt-${version}`, requirements);
   const out = path.join(dir.path, 'pillar');
-  const [kept, marked, last] = ['{"b":1,"2":1.0}', parseValue(MARKED), 'ends with\na newline\n'];
-  const values = { zz: last, u: keepJson({}, kept), typed: marked, ...objectOf(PLAIN), colonnade: 'hidden' };
+  const [rawJson, marked, last] = ['{"b":1,"2":1.0}', parseValue(MARKED), 'ends with\na newline\n'];
+  const values = {
+    zz: last,
+    u: keepJson({}, rawJson),
+    typed: marked,
+    ...objectOf(PLAIN),
+    colonnade: 'hidden',
+  };
   const minions = [
     { id: 'values', pillar: values, marked: ['typed'] },
     { id: 'empty', pillar: {} },
@@ -96,7 +102,7 @@ async function compareWithSalt(version: string, isIncluded = false): Promise<voi
     values: objectOf([
       ...PLAIN.map(([name, value]) => [name, outlineOf(value)] as const),
       ['typed', marked],
-      ['u', parseValue(kept)],
+      ['u', parseValue(rawJson)],
       ['zz', last],
     ]),
     empty: {},

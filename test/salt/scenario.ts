@@ -64,13 +64,13 @@ export async function startScene(
       api_token_file: file('api-token'),
     }),
     states: {
-      'top.sls': everywhere('colonnade.guard', 'app'),
+      'top.sls': buildTopFile('colonnade.guard', 'app'),
       'app.sls': appState,
       'exact.sls': exactState,
       'look.sls': "'{{ pillar.motd }}': test.nop\n",
     },
     pillars: {
-      'top.sls': everywhere('app'),
+      'top.sls': buildTopFile('app'),
       // The installed modules must not hide Salt's own pillar.get.
       'app.sls': 'from_files: {{ salt.pillar.get("unset", "here") }}\nnginx:\n  user: www\n  workers: 1\n',
     },
@@ -78,7 +78,7 @@ export async function startScene(
   return { ...salt, target: path.join(salt.dir, 'app.conf') };
 }
 
-function everywhere(...names: readonly string[]): string {
+function buildTopFile(...names: readonly string[]): string {
   return `base:\n  '*':\n${names.map((name) => `    - ${name}\n`).join('')}`;
 }
 
@@ -102,17 +102,20 @@ const exactState = `
 `;
 
 /** Checks that the running minion writes each pillar `exact_NAME` to a file with exactly the bytes of `texts[NAME]`. */
-export async function checkExactTexts(scene: Scene, texts: Readonly<Record<string, string>>): Promise<void> {
-  const { code, text } = await scene.salt('state.apply', 'exact');
+export async function checkExactTexts(
+  scenario: Scene,
+  texts: Readonly<Record<string, string>>,
+): Promise<void> {
+  const { code, text } = await scenario.salt('state.apply', 'exact');
   assert.equal(code, 0, text);
-  for (const [name, wanted] of Object.entries(texts))
-    assert.equal(await readFile(path.join(scene.dir, `exact_${name}`), 'utf8'), wanted);
+  for (const [name, expected] of Object.entries(texts))
+    assert.equal(await readFile(path.join(scenario.dir, `exact_${name}`), 'utf8'), expected);
 }
 
 /** Checks that the master merges files and scopes, decrypts the secret and sets the marker. */
 export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
   const { value, text } = await saltRun('pillar.show_pillar', MINION);
-  const { colonnade, ...pillar } = object(value, text);
+  const { colonnade, ...pillar } = requireObject(value, text);
   assert.deepEqual(pillar, {
     db_password: SECRET,
     from_files: 'here',
@@ -120,7 +123,7 @@ export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
     nginx: { user: 'www', workers: 4, ratio: 1.0 },
   });
   assert.match(text, /"ratio": 1\.0/, 'a float stays a float');
-  const { bridge, clock } = object(colonnade, text);
+  const { bridge, clock } = requireObject(colonnade, text);
   assert.equal(bridge, 'ok');
   assert.ok(Number.isInteger(clock));
 }
@@ -129,17 +132,17 @@ export async function checkShowPillar({ saltRun }: Scene): Promise<void> {
  * Checks that the master gets the same pillar without `bridge_key`, and that the mergers count a plain request only in
  * that case.
  */
-export async function checkPlainIsEqual(scene: Scene, countPlain: () => Promise<number>): Promise<void> {
+export async function checkPlainIsEqual(scenario: Scene, countPlain: () => Promise<number>): Promise<void> {
   const show = async () => {
-    const { value, text } = await scene.saltRun('pillar.show_pillar', MINION);
-    const { colonnade, ...pillar } = object(value, text);
-    assert.equal(object(colonnade, text).bridge, 'ok');
+    const { value, text } = await scenario.saltRun('pillar.show_pillar', MINION);
+    const { colonnade, ...pillar } = requireObject(value, text);
+    assert.equal(requireObject(colonnade, text).bridge, 'ok');
     return pillar;
   };
   const sealed = await show();
   assert.equal(await countPlain(), 0);
   // `salt-run` rereads this file every time it starts, but the running master does not.
-  const file = path.join(scene.dir, 'etc', 'master');
+  const file = path.join(scenario.dir, 'etc', 'master');
   const original = await readFile(file, 'utf8');
   const config = JSON.parse(original);
   delete config.ext_pillar[0].colonnade.bridge_key;
@@ -151,9 +154,9 @@ export async function checkPlainIsEqual(scene: Scene, countPlain: () => Promise<
 /** Checks that viewing the pillar of a mistyped ID returns only the shared pillars and does not register a minion. */
 export async function checkLook({ saltRun }: Scene, listMinions: () => Promise<string[]>): Promise<void> {
   const { value, text } = await saltRun('pillar.show_pillar', 'wbe-1');
-  const { motd, colonnade } = object(value, text);
+  const { motd, colonnade } = requireObject(value, text);
   assert.equal(motd, 'of the root', text);
-  assert.equal(object(colonnade, text).bridge, 'ok');
+  assert.equal(requireObject(colonnade, text).bridge, 'ok');
   assert.deepEqual(await listMinions(), [OTHER_MINION, MINION]);
 }
 
@@ -171,7 +174,7 @@ export async function checkOrchestration(
 export async function checkEnvironments({ saltCall, dir, unmask }: Scene): Promise<void> {
   const check = async (argument: string, added?: string) => {
     const { value, text } = await saltCall('pillar.items', argument, ...unmask);
-    const { motd, db_password, stage } = object(object(value, text).local, text);
+    const { motd, db_password, stage } = requireObject(requireObject(value, text).local, text);
     assert.deepEqual(
       [motd, db_password, stage],
       ['of the collection', SECRET, added],
@@ -198,79 +201,84 @@ export async function checkMine({ salt, saltCall, saltRun }: Scene): Promise<voi
 }
 
 /** Checks that a state run on the minion writes the secret to the file. */
-export async function checkApply(scene: Scene, apply = scene.salt): Promise<void> {
-  await rm(scene.target, { force: true });
+export async function checkApply(scenario: Scene, apply = scenario.salt): Promise<void> {
+  await rm(scenario.target, { force: true });
   const result = await apply('state.apply');
   assert.equal(result.code, 0, result.text);
-  assert.ok(existsSync(scene.target), result.text);
-  assert.equal((await readFile(scene.target, 'utf8')).trim(), SECRET);
+  assert.ok(existsSync(scenario.target), result.text);
+  assert.equal((await readFile(scenario.target, 'utf8')).trim(), SECRET);
 }
 
 /** Checks that a run is refused and writes nothing while the component is down, and works again once it is back. */
-export async function checkPart(scene: Scene, part: Part): Promise<void> {
+export async function checkPart(scenario: Scene, part: Part): Promise<void> {
   await part.takeAway();
   try {
-    await rm(scene.target, { force: true });
+    await rm(scenario.target, { force: true });
     // This state has no guard, so it is Salt itself that refuses the run because of the module's error.
-    const refused = await scene.saltCall('state.apply', 'app');
+    const refused = await scenario.saltCall('state.apply', 'app');
     assert.notEqual(refused.code, 0, refused.text);
     assert.match(refused.text, part.codes);
-    assert.ok(!existsSync(scene.target), 'a file was written without the pillar');
-    assertTellsCodesOnly(refused);
+    assert.ok(!existsSync(scenario.target), 'a file was written without the pillar');
+    assertOnlyErrorCodes(refused);
   } finally {
     await part.bringBack();
   }
-  await waitFor('the run to work again', () => checkApply(scene, scene.saltCall).then(() => true), {
+  await waitFor('the run to work again', () => checkApply(scenario, scenario.saltCall).then(() => true), {
     limitMs: 180_000,
     everyMs: 500,
   });
 }
 
 /** Asserts that Salt reports only the error code, without any address or library message. */
-function assertTellsCodesOnly({ text }: SaltResult): void {
-  const told = [...text.matchAll(/Failed to load ext_pillar colonnade: ([^"\n]*)/g)].map(([, what]) => what);
-  assert.ok(told.length > 0, text);
-  for (const what of told) assert.match(String(what), /^COLONNADE_[A-Z_]+$/);
+function assertOnlyErrorCodes({ text }: SaltResult): void {
+  const messages = [...text.matchAll(/Failed to load ext_pillar colonnade: ([^"\n]*)/g)].map(
+    ([, message]) => message,
+  );
+  assert.ok(messages.length > 0, text);
+  for (const message of messages) assert.match(String(message), /^COLONNADE_[A-Z_]+$/);
 }
 
 /**
  * Salt skips a module that it cannot import and reports success, which is why the guard exists. This check breaks the
  * module between two runs of the same master, as a failed upgrade would.
  */
-export async function checkGuard(scene: Scene): Promise<void> {
-  const restore = await breakFile(scene.moduleFile, 'import a_module_that_is_not_there\n');
+export async function checkGuard(scenario: Scene): Promise<void> {
+  const restore = await breakFile(scenario.moduleFile, 'import a_module_that_is_not_there\n');
   try {
-    const careless = await scene.saltCall('state.apply', 'app');
-    assert.equal(careless.code, 0, 'Salt refuses by itself: then the guard is not needed any more');
-    assert.equal((await readFile(scene.target, 'utf8')).trim(), 'rendered without the pillar');
-    await rm(scene.target);
-    const guarded = await scene.saltCall('state.apply');
+    const unguarded = await scenario.saltCall('state.apply', 'app');
+    assert.equal(unguarded.code, 0, 'Salt refuses by itself: then the guard is not needed any more');
+    assert.equal((await readFile(scenario.target, 'utf8')).trim(), 'rendered without the pillar');
+    await rm(scenario.target);
+    const guarded = await scenario.saltCall('state.apply');
     assert.notEqual(guarded.code, 0, guarded.text);
     assert.match(guarded.text, /the pillar did not come from Colonnade/);
-    assert.ok(!existsSync(scene.target), 'the guard came too late');
+    assert.ok(!existsSync(scenario.target), 'the guard came too late');
   } finally {
     await restore();
   }
   // This is how the README tells administrators to test the guard.
-  const tried = await scene.saltCall('state.apply', 'pillar={"colonnade": {"bridge": "no"}}');
-  assert.match(tried.text, /the pillar did not come from Colonnade/);
-  await checkApply(scene, scene.saltCall);
+  const guardTest = await scenario.saltCall('state.apply', 'pillar={"colonnade": {"bridge": "no"}}');
+  assert.match(guardTest.text, /the pillar did not come from Colonnade/);
+  await checkApply(scenario, scenario.saltCall);
 }
 
 /** Checks that a minion that requests another minion's scope gets nothing from it. */
-export async function checkForeignScope(scene: Scene, master: string): Promise<void> {
+export async function checkForeignScope(scenario: Scene, master: string): Promise<void> {
   const scope = `minion_id:${OTHER_MINION};master:${master}`;
-  const { value, text } = await scene.saltCall('pillar.items', `pillarenv=${scope}`, ...scene.unmask);
-  const { local } = object(value, text);
+  const { value, text } = await scenario.saltCall('pillar.items', `pillarenv=${scope}`, ...scenario.unmask);
+  const { local } = requireObject(value, text);
   assert.deepEqual(findTraces('the answer', Buffer.from(text), [OTHER_SECRET]), []);
-  assert.ok(!('db_root' in object(local, text)), text);
+  assert.ok(!('db_root' in requireObject(local, text)), text);
   assert.match(text, /COLONNADE_FORBIDDEN/);
 }
 
 /** Checks that the runner names the source of every key without showing any secret. */
 export async function checkExplain({ saltRun }: Scene): Promise<void> {
   const { value, text } = await saltRun('colonnade.explain', MINION);
-  const { keys, errors } = object(value, text) as { keys: Record<string, Explained>; errors?: unknown };
+  const { keys, errors } = requireObject(value, text) as {
+    keys: Record<string, KeyExplanation>;
+    errors?: unknown;
+  };
   assert.equal(errors, undefined, text);
   assert.deepEqual(findTraces('the explanation', Buffer.from(text), [SECRET, OTHER_SECRET]), []);
   const sources = Object.fromEntries(Object.entries(keys).map(([name, { from }]) => [name, from]));
@@ -289,11 +297,16 @@ export async function checkExplain({ saltRun }: Scene): Promise<void> {
     ['root'],
   );
   assert.deepEqual(keys.nginx?.merged, { sls: ['nginx:user'], colonnade: ['nginx:workers', 'nginx:ratio'] });
-  const one = await saltRun('colonnade.explain', MINION, 'key=motd');
-  const found = object(one.value, one.text);
-  assert.deepEqual(Object.keys(object(found.keys, one.text)), ['motd']);
+  const singleKey = await saltRun('colonnade.explain', MINION, 'key=motd');
+  const explanation = requireObject(singleKey.value, singleKey.text);
+  assert.deepEqual(Object.keys(requireObject(explanation.keys, singleKey.text)), ['motd']);
   // Salt uses the outputter named in the result, unless --out overrides it.
-  const tree = await saltRun('colonnade.explain', MINION, 'key=motd', `--out=${String(found.outputter)}`);
+  const tree = await saltRun(
+    'colonnade.explain',
+    MINION,
+    'key=motd',
+    `--out=${String(explanation.outputter)}`,
+  );
   assert.match(tree.text, /└─ motd = "of the collection"\n +├─ from colonnade\n +├─ won {2}collection:web /u);
 }
 
@@ -301,8 +314,8 @@ export async function checkExplain({ saltRun }: Scene): Promise<void> {
 export async function checkExportPreview({ saltRun, dir, moduleFile }: Scene): Promise<void> {
   const { value, text } = await saltRun('colonnade.export', path.join(dir, 'secrets', 'api-token'));
   if (moduleFile.includes('extmods')) return assert.match(text, /single files cannot export/);
-  const { collections } = object(value, text);
-  assert.equal(object(collections, text)['m1.sls.app'], 'minions: 1; pillars: from_files, nginx');
+  const { collections } = requireObject(value, text);
+  assert.equal(requireObject(collections, text)['m1.sls.app'], 'minions: 1; pillars: from_files, nginx');
 }
 
 /** Checks that when the pillar cannot be compiled, the runner says so and still lists the scopes. */
@@ -310,7 +323,7 @@ export async function checkExplainWithout({ saltRun }: Scene, part: Part): Promi
   await part.takeAway();
   try {
     const { code, value, text } = await saltRun('colonnade.explain', MINION);
-    const { errors, clock } = object(value, text);
+    const { errors, clock } = requireObject(value, text);
     assert.notEqual(code, 0, 'the runner ended as if all were well');
     assert.match(String(errors), part.codes);
     assert.ok(Number.isInteger(clock), text);
@@ -319,7 +332,7 @@ export async function checkExplainWithout({ saltRun }: Scene, part: Part): Promi
   }
 }
 
-type Explained = {
+type KeyExplanation = {
   value: unknown;
   from: string[];
   merged?: Record<string, string[]>;
@@ -328,11 +341,11 @@ type Explained = {
 };
 
 /** Checks that the logs of Salt's daemons contain no secrets. */
-export async function checkLogs(scene: Scene, secrets: readonly string[]): Promise<void> {
-  assert.deepEqual(findTraces("Salt's logs", Buffer.from(await readSaltLogs(scene)), secrets), []);
+export async function checkLogs(scenario: Scene, secrets: readonly string[]): Promise<void> {
+  assert.deepEqual(findTraces("Salt's logs", Buffer.from(await readSaltLogs(scenario)), secrets), []);
 }
 
-function object(value: unknown, text: string): Record<string, unknown> {
+function requireObject(value: unknown, text: string): Record<string, unknown> {
   assert.ok(typeof value === 'object' && value !== null && !Array.isArray(value), text);
   return value as Record<string, unknown>;
 }

@@ -19,15 +19,15 @@ export const withoutSshd = existsSync(SSHD) ? false : 'needs sshd';
 /** A rule on a grain applies to a new host at once, but not to one that was registered without an inventory. */
 export async function checkSshHosts(world: TestStack, python: string): Promise<void> {
   await using dir = await tempDir('salt-ssh');
-  const at = (name: string) => path.join(dir.path, name);
-  const salt = await configure(world, python, at);
+  const resolvePath = (name: string) => path.join(dir.path, name);
+  const salt = await configure(world, python, resolvePath);
   const write = writeEstate(world.api);
   const rule = { field: 'properties.grains.site', op: 'eq', value: 'ssh-site' };
   const imported = [
     { kind: 'collection', id: 'by-site', name: 'By site', rule },
     { kind: 'pillar', tgt_type: 'collection', collection_id: 'by-site', name: 'monitoring', value: 'on' },
   ];
-  const answer = await fetch(`${world.stack.api.url}/import`, {
+  const response = await fetch(`${world.stack.api.url}/import`, {
     method: 'POST',
     headers: {
       authorization: `Bearer ${world.stack.secrets.adminToken}`,
@@ -35,48 +35,60 @@ export async function checkSshHosts(world: TestStack, python: string): Promise<v
     },
     body: imported.map((record) => JSON.stringify(record)).join('\n'),
   });
-  assert.ok(answer.ok, await answer.text());
+  assert.ok(response.ok, await response.text());
   await write.minion('ssh', 'old1', []);
 
-  const ask = async (host: string) => {
+  const queryHost = async (host: string) => {
     const { stdout, stderr } = await salt('salt-ssh', host, 'config.get', 'monitoring', 'unset');
     return [JSON.parse(stdout)[host], /keeps its pillar.*colonnade\.inventory/u.test(stderr)];
   };
-  assert.deepEqual(await ask('new1'), ['on', false]);
+  assert.deepEqual(await queryHost('new1'), ['on', false]);
   assert.equal((await world.api.call('GET', '/masters/ssh/minions/new1')).status, 200);
-  assert.deepEqual(await ask('old1'), ['unset', true]);
+  assert.deepEqual(await queryHost('old1'), ['unset', true]);
   if (!isSoakTest) return;
-  await writeFile(at('hosts.json'), (await salt('salt-ssh', 'old1', 'grains.items', '--static')).stdout);
-  await salt('salt-run', 'colonnade.inventory', `hosts=${at('hosts.json')}`);
-  assert.deepEqual(await ask('old1'), ['on', false]);
+  await writeFile(
+    resolvePath('hosts.json'),
+    (await salt('salt-ssh', 'old1', 'grains.items', '--static')).stdout,
+  );
+  await salt('salt-run', 'colonnade.inventory', `hosts=${resolvePath('hosts.json')}`);
+  assert.deepEqual(await queryHost('old1'), ['on', false]);
 }
 
 /** @returns a function that runs one of Salt's programs */
-async function configure({ api, stack, addMaster }: TestStack, python: string, at: (name: string) => string) {
+async function configure(
+  { api, stack, addMaster }: TestStack,
+  python: string,
+  resolvePath: (name: string) => string,
+) {
   const { redisUser: username, redisPassword: password, token } = await addMaster('ssh');
   const sender = await api.call('POST', '/tokens', { sub: 'ssh-inventories', inventories_of: 'ssh' });
-  await writeFile(at('inventory-token'), (sender.value as { token: string }).token, { mode: 0o600 });
-  await copyLibrary(at('lib'));
+  await writeFile(resolvePath('inventory-token'), (sender.value as { token: string }).token, { mode: 0o600 });
+  await copyLibrary(resolvePath('lib'));
   await mkdir('/run/sshd', { recursive: true });
-  await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', at('key')]);
-  await writeFile(at('known_hosts'), `127.0.0.1 ${await readFile(at('key.pub'), 'utf8')}`);
-  const sshd = [`HostKey ${at('key')}`, `AuthorizedKeysFile ${at('key.pub')}`, 'StrictModes no', 'UsePAM no'];
-  await writeFile(at('sshd_config'), [...sshd, 'Subsystem sftp internal-sftp', ''].join('\n'));
+  await run('ssh-keygen', ['-q', '-t', 'ed25519', '-N', '', '-f', resolvePath('key')]);
+  await writeFile(resolvePath('known_hosts'), `127.0.0.1 ${await readFile(resolvePath('key.pub'), 'utf8')}`);
+  const sshd = [
+    `HostKey ${resolvePath('key')}`,
+    `AuthorizedKeysFile ${resolvePath('key.pub')}`,
+    'StrictModes no',
+    'UsePAM no',
+  ];
+  await writeFile(resolvePath('sshd_config'), [...sshd, 'Subsystem sftp internal-sftp', ''].join('\n'));
   const bin = path.dirname(python);
   const host = {
     host: '127.0.0.1',
     user: 'root',
-    priv: at('key'),
+    priv: resolvePath('key'),
     timeout: 300,
-    thin_dir: at('thin'),
+    thin_dir: resolvePath('thin'),
     set_path: `${bin}:$PATH`,
     ssh_options: [
-      `ProxyCommand="${SSHD} -i -f ${at('sshd_config')}"`,
-      `UserKnownHostsFile=${at('known_hosts')}`,
+      `ProxyCommand="${SSHD} -i -f ${resolvePath('sshd_config')}"`,
+      `UserKnownHostsFile=${resolvePath('known_hosts')}`,
     ],
     grains: { site: 'ssh-site' },
   };
-  await writeFile(at('roster'), JSON.stringify({ new1: host, old1: host }));
+  await writeFile(resolvePath('roster'), JSON.stringify({ new1: host, old1: host }));
   const colonnade = {
     master: 'ssh',
     port: stack.redis.port,
@@ -85,28 +97,28 @@ async function configure({ api, stack, addMaster }: TestStack, python: string, a
     token,
     budget_ms: 10_000,
     api_url: stack.api.url,
-    inventory_token_file: at('inventory-token'),
+    inventory_token_file: resolvePath('inventory-token'),
     inventory_grains: ['site'],
   };
-  const quick = { enable_fqdns_grains: false, enable_gpu_grains: false };
+  const fastGrains = { enable_fqdns_grains: false, enable_gpu_grains: false };
   const config = {
-    ...quick,
+    ...fastGrains,
     id: 'master',
     user: 'root',
-    root_dir: at('root'),
-    roster_file: at('roster'),
-    ssh_priv: at('key'),
-    ssh_minion_opts: quick,
+    root_dir: resolvePath('root'),
+    roster_file: resolvePath('roster'),
+    ssh_priv: resolvePath('key'),
+    ssh_minion_opts: fastGrains,
     module_dirs: [MODULE],
     ext_pillar: [{ colonnade }],
   };
-  await writeFile(at('master'), JSON.stringify(config));
+  await writeFile(resolvePath('master'), JSON.stringify(config));
   const env = {
     ...process.env,
-    PYTHONPATH: at('lib'),
+    PYTHONPATH: resolvePath('lib'),
     PYTHONWARNINGS: 'ignore',
     PYTHONDONTWRITEBYTECODE: '1',
   };
   return (program: string, ...args: string[]) =>
-    run(path.join(bin, program), ['-c', at(''), '--out=json', ...args], { env });
+    run(path.join(bin, program), ['-c', resolvePath(''), '--out=json', ...args], { env });
 }

@@ -7,13 +7,13 @@ import type { Salt } from '../support/salt.ts';
  * Checks that routine syncs and cache clears do not remove the installed modules, which would leave Salt running with
  * an empty pillar.
  */
-export async function checkSync(scene: Salt, checkPillar: () => Promise<void>): Promise<void> {
-  for (const args of [['saltutil.sync_all'], ['cache.clear_all', `tgt=${scene.minion}`]]) {
-    const { code, text } = await scene.saltRun(...args);
+export async function checkSync(scenario: Salt, checkPillar: () => Promise<void>): Promise<void> {
+  for (const args of [['saltutil.sync_all'], ['cache.clear_all', `tgt=${scenario.minion}`]]) {
+    const { code, text } = await scenario.saltRun(...args);
     assert.equal(code, 0, text);
   }
-  for (const call of ['saltutil.sync_all', 'saltutil.clear_cache']) await scene.salt(call);
-  await scene.restartMaster({ library: true });
+  for (const call of ['saltutil.sync_all', 'saltutil.clear_cache']) await scenario.salt(call);
+  await scenario.restartMaster({ library: true });
   await checkPillar();
 }
 

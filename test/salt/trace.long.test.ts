@@ -57,13 +57,13 @@ async function checkTrace(restartAndCompile: (salt: Salt) => Promise<void>): Pro
   await restartAndCompile(salt);
 
   // Salt sends protobuf, which encodes a span ID as raw bytes.
-  const isOfSalt = (spanId?: string) =>
+  const isSaltSpan = (spanId?: string) =>
     spanId !== undefined && Buffer.concat(collector.bodies).includes(spanId, 0, 'hex');
   const { traceId } = await waitFor(
     'a merge below a span of Salt',
     async () =>
       collector.spans.find(
-        ({ name, parentSpanId }) => name === 'pillar-merger: merge' && isOfSalt(parentSpanId),
+        ({ name, parentSpanId }) => name === 'pillar-merger: merge' && isSaltSpan(parentSpanId),
       ),
     { limitMs: 60_000 },
   );

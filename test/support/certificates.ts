@@ -9,8 +9,8 @@ export type Certificate = { certFile: string; keyFile: string };
 
 /** Creates a certificate authority in a folder, using `openssl`. */
 export async function makeAuthority(dir: string, name: string) {
-  const ca = filesOf(dir, name);
-  await newKey(ca.keyFile);
+  const ca = getCertificatePaths(dir, name);
+  await generateKey(ca.keyFile);
   await run('openssl', [
     'req',
     '-x509',
@@ -28,9 +28,9 @@ export async function makeAuthority(dir: string, name: string) {
     ...ca,
     /** Issues a certificate that works for a client with this common name, and for a server at `names`. */
     async issue(commonName: string, names = ['IP:127.0.0.1', 'DNS:localhost']): Promise<Certificate> {
-      const files = filesOf(dir, `${name}-${commonName}`);
+      const files = getCertificatePaths(dir, `${name}-${commonName}`);
       const [request, extensions] = [`${files.certFile}.csr`, `${files.certFile}.ext`];
-      await newKey(files.keyFile);
+      await generateKey(files.keyFile);
       await writeFile(
         extensions,
         `subjectAltName=${names.join(',')}\nextendedKeyUsage=serverAuth,clientAuth\n`,
@@ -64,10 +64,10 @@ export async function makeAuthority(dir: string, name: string) {
   };
 }
 
-function filesOf(dir: string, name: string): Certificate {
+function getCertificatePaths(dir: string, name: string): Certificate {
   return { certFile: path.join(dir, `${name}.crt`), keyFile: path.join(dir, `${name}.key`) };
 }
 
-async function newKey(file: string): Promise<void> {
+async function generateKey(file: string): Promise<void> {
   await run('openssl', ['ecparam', '-name', 'prime256v1', '-genkey', '-noout', '-out', file]);
 }

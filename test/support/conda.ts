@@ -43,9 +43,9 @@ export async function installFromConda(
   const channel = ['--override-channels', '--channel', 'conda-forge'];
   await installOnce(target, async (partial) => {
     // Some programs contain their own path, which must be the final one.
-    const place = ['--prefix', partial, '--relocate-prefix', target];
+    const prefixArgs = ['--prefix', partial, '--relocate-prefix', target];
     await withProgress(`colonnade: ${packages.join(' and ')} from conda-forge`, console.error, () =>
-      runCommand(micromamba, ['create', '--yes', '--quiet', ...channel, ...place, ...packages], { env }),
+      runCommand(micromamba, ['create', '--yes', '--quiet', ...channel, ...prefixArgs, ...packages], { env }),
     );
   });
   return programs;

@@ -13,17 +13,17 @@ export type CountedStore = AsyncDisposable & {
   count(run: () => Promise<unknown>): Promise<number>;
 };
 
-const PATIENCE_MS = 60_000;
+const TIMEOUT_MS = 60_000;
 const COUNTED_QUERY = /FROM (?:pillars|pillar_versions|former)\s+(?:INDEXED BY \w+\s+)?WHERE/gu;
 
 /** Counts only pillars and history, by adding a condition that SQLite evaluates for every row. */
 export async function openCountedSqlite(t: TestContext): Promise<CountedStore> {
   let visited = 0;
   const { prepare } = DatabaseSync.prototype;
-  const known = new WeakSet<DatabaseSync>();
+  const instrumented = new WeakSet<DatabaseSync>();
   t.mock.method(DatabaseSync.prototype, 'prepare', function (this: DatabaseSync, sql: string) {
-    if (!known.has(this)) this.function('visit', () => ++visited);
-    known.add(this);
+    if (!instrumented.has(this)) this.function('visit', () => ++visited);
+    instrumented.add(this);
     return prepare.call(this, sql.replace(COUNTED_QUERY, '$& visit() AND'));
   });
   await using stack = new AsyncDisposableStack();
@@ -40,11 +40,11 @@ export async function openCountedSqlite(t: TestContext): Promise<CountedStore> {
 export async function openCountedMongo(): Promise<CountedStore> {
   await using stack = new AsyncDisposableStack();
   const { url, user, password, freshDatabase } = stack.use(await mongoForTests());
-  const place = { url, user, password, database: freshDatabase(), selectTimeoutMs: PATIENCE_MS };
-  const patience = { writeTimeoutMs: PATIENCE_MS, operationTimeoutMs: PATIENCE_MS };
-  const store = stack.use(await openMongoStore({ ...place, ...patience }));
+  const connection = { url, user, password, database: freshDatabase(), selectTimeoutMs: TIMEOUT_MS };
+  const timeouts = { writeTimeoutMs: TIMEOUT_MS, operationTimeoutMs: TIMEOUT_MS };
+  const store = stack.use(await openMongoStore({ ...connection, ...timeouts }));
   const client = stack.use(new MongoClient(url, user ? { auth: { username: user, password } } : {}));
-  const db = client.db(place.database);
+  const db = client.db(connection.database);
   const count: CountedStore['count'] = async (run) => {
     const profile = await db.createCollection('system.profile', { capped: true, size: 2 ** 24 });
     await db.command({ profile: 2 });
@@ -52,7 +52,7 @@ export async function openCountedMongo(): Promise<CountedStore> {
     await db.command({ profile: 0 });
     const entries = await profile.find().toArray();
     await profile.drop();
-    return entries.reduce((sum, one) => sum + (one.keysExamined ?? 0) + (one.docsExamined ?? 0), 0);
+    return entries.reduce((sum, entry) => sum + (entry.keysExamined ?? 0) + (entry.docsExamined ?? 0), 0);
   };
   return Object.assign(stack.move(), { store, count });
 }

@@ -16,22 +16,22 @@ const PRELOAD = new URL('../fixtures/die-at.ts', import.meta.url).href;
  * Returns the environment that lets a test tell a service when to die. It enables the compile cache, because the
  * service restarts often.
  */
-export function killableEnv(orderFile: string): Record<string, string> {
+export function killableEnv(controlFile: string): Record<string, string> {
   return {
-    DIE_AT_FILE: orderFile,
+    DIE_AT_FILE: controlFile,
     NODE_OPTIONS: `--disable-warning=ExperimentalWarning --import=${PRELOAD}`,
-    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(path.dirname(orderFile), 'compiled'),
+    NODE_COMPILE_CACHE: process.env.NODE_COMPILE_CACHE ?? path.join(path.dirname(controlFile), 'compiled'),
   };
 }
 
 /** Writes a `DeathOrder` to the control file. A program that is already running starts counting at its next change. */
-export async function orderDeath(orderFile: string, order: DeathOrder): Promise<void> {
-  await writeFile(`${orderFile}.next`, JSON.stringify(order));
-  await rename(`${orderFile}.next`, orderFile);
+export async function orderDeath(controlFile: string, killPoint: DeathOrder): Promise<void> {
+  await writeFile(`${controlFile}.next`, JSON.stringify(killPoint));
+  await rename(`${controlFile}.next`, controlFile);
 }
 
-export async function callOffDeath(orderFile: string): Promise<void> {
-  await rm(orderFile, { force: true });
+export async function callOffDeath(controlFile: string): Promise<void> {
+  await rm(controlFile, { force: true });
 }
 
 /**
@@ -41,22 +41,22 @@ export async function callOffDeath(orderFile: string): Promise<void> {
  */
 export async function runKillable(
   program: string,
-  orderFile: string,
+  controlFile: string,
   args: readonly string[],
 ): Promise<boolean> {
-  await callOffDeath(orderFile);
-  const env = { ...process.env, ...killableEnv(orderFile) };
+  await callOffDeath(controlFile);
+  const env = { ...process.env, ...killableEnv(controlFile) };
   const child: ChildProcess = spawn(process.execPath, [program, ...args], {
     env,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
-  const said = Promise.all(
+  const output = Promise.all(
     [child.stdout, child.stderr].map((stream) => text(stream as NodeJS.ReadableStream)),
   );
   const [code, signal] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
   if (signal === 'SIGKILL') return false;
   if (code === 0) return true;
-  throw new Error(`${program} ended with ${signal ?? code}: ${(await said).join('\n')}`);
+  throw new Error(`${program} ended with ${signal ?? code}: ${(await output).join('\n')}`);
 }
 
 /**
@@ -67,12 +67,12 @@ export async function runKillable(
  */
 export async function killAtEachStep(
   dieAt: (step: number, when: DeathOrder['when']) => Promise<boolean>,
-  most = 60,
+  maxSteps = 60,
 ): Promise<number> {
   let step = 1;
   while (!(await dieAt(step, 'before'))) {
     step += 1;
-    if (step > most) throw new Error(`it makes more than ${most} changes`);
+    if (step > maxSteps) throw new Error(`it makes more than ${maxSteps} changes`);
   }
   await dieAt(step - 1, 'after');
   return step - 1;

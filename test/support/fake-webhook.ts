@@ -12,26 +12,26 @@ export type Behaviour = (
 ) => Promise<void> | void;
 
 /** Starts a webhook that records the events it accepts. */
-export async function startWebhook(behave?: Behaviour) {
-  const taken: Value[] = [];
-  const lists: string[][] = [];
-  let current = behave;
+export async function startWebhook(initialBehavior?: Behaviour) {
+  const accepted: Value[] = [];
+  const batches: string[][] = [];
+  let behavior = initialBehavior;
   const server = createServer((request, response) => {
     void (async () => {
-      const parts: Buffer[] = [];
+      const chunks: Buffer[] = [];
       try {
-        for await (const part of request) parts.push(part as Buffer);
+        for await (const chunk of request) chunks.push(chunk as Buffer);
       } catch {
         // The connection closed before the whole list arrived.
         return;
       }
-      const list = parseValue(Buffer.concat(parts), { maxDepth: 512 }) as ValueObject;
+      const list = parseValue(Buffer.concat(chunks), { maxDepth: 512 }) as ValueObject;
       const items = list.items as ValueObject[];
-      const ids = items.map((e) => String(e.auditID));
-      lists.push(ids);
-      await current?.(ids, response, request);
+      const ids = items.map((event) => String(event.auditID));
+      batches.push(ids);
+      await behavior?.(ids, response, request);
       if (response.headersSent || response.destroyed) return;
-      taken.push(...items);
+      accepted.push(...items);
       response.writeHead(200).end('{}');
     })();
   });
@@ -40,11 +40,11 @@ export async function startWebhook(behave?: Behaviour) {
   await listen();
   return {
     url: `http://127.0.0.1:${port}/audit`,
-    taken,
-    lists,
-    ids: () => taken.map((e) => String((e as ValueObject).auditID)),
+    taken: accepted,
+    lists: batches,
+    ids: () => accepted.map((event) => String((event as ValueObject).auditID)),
     behave: (next: Behaviour | undefined) => {
-      current = next;
+      behavior = next;
     },
     /** Stops listening, so that connections are refused. */
     stop: () =>

@@ -18,7 +18,7 @@ export type FaultyHost = AsyncDisposable & {
   linksTo(kind: string): readonly Link[];
 };
 
-const PATIENTLY = { limitMs: 90_000, everyMs: 500 };
+const LONG_WAIT = { limitMs: 90_000, everyMs: 500 };
 
 /** @param servers the ports on 127.0.0.1 of each kind of server whose paths can break */
 export async function createFaultyHost(
@@ -27,13 +27,13 @@ export async function createFaultyHost(
 ): Promise<FaultyHost> {
   const clockFile = path.join(dir, 'faulty-clock');
   await writeFile(clockFile, '0');
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const links = new Map<number, Link>();
-  for (const port of Object.values(servers).flat()) links.set(port, owned.use(await openLink(port)));
+  for (const port of Object.values(servers).flat()) links.set(port, resources.use(await openLink(port)));
   const clock = { wrongMs: 0, passedMs: 0 };
   const setClock = (change: Partial<typeof clock>): Promise<void> => {
-    const { wrongMs, passedMs } = Object.assign(clock, change);
-    return replaceFile(clockFile, `${wrongMs + passedMs} ${passedMs}`, { mode: 0o600 });
+    const { wrongMs: skewMs, passedMs } = Object.assign(clock, change);
+    return replaceFile(clockFile, `${skewMs + passedMs} ${passedMs}`, { mode: 0o600 });
   };
   return {
     env: {
@@ -42,11 +42,11 @@ export async function createFaultyHost(
       FAULTY_CLOCK_FILE: clockFile,
       FAULTY_DETOURS: JSON.stringify(Object.fromEntries(Array.from(links, ([to, { port }]) => [to, port]))),
     },
-    setClockAhead: (wrongMs) => setClock({ wrongMs }),
+    setClockAhead: (skewMs) => setClock({ wrongMs: skewMs }),
     passTime: (ms) => setClock({ passedMs: clock.passedMs + ms }),
     nowMs: () => Date.now() + clock.wrongMs + clock.passedMs,
     linksTo: (kind) => (servers[kind] ?? []).flatMap((port) => links.get(port) ?? []),
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
@@ -63,13 +63,13 @@ export async function fillDisk(file: string): Promise<void> {
 /** @returns the reason that the process gives in `/readyz` */
 export function untilStoodDown({ name, url }: { name: string; url: string }): Promise<string> {
   const readReason = async () => {
-    const answer = await fetch(`${url}/readyz`);
-    const { checks } = (await answer.json()) as { checks: { name: string; reason?: string }[] };
-    return answer.ok ? undefined : checks.find((check) => check.name === 'fitness')?.reason;
+    const response = await fetch(`${url}/readyz`);
+    const { checks } = (await response.json()) as { checks: { name: string; reason?: string }[] };
+    return response.ok ? undefined : checks.find((check) => check.name === 'fitness')?.reason;
   };
-  return waitFor(`${name} to stand down`, readReason, PATIENTLY);
+  return waitFor(`${name} to stand down`, readReason, LONG_WAIT);
 }
 
 export async function untilBack({ name, url }: { name: string; url: string }): Promise<void> {
-  await waitFor(`${name} to be ready`, async () => (await fetch(`${url}/readyz`)).ok, PATIENTLY);
+  await waitFor(`${name} to be ready`, async () => (await fetch(`${url}/readyz`)).ok, LONG_WAIT);
 }

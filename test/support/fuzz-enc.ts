@@ -6,10 +6,10 @@ export type EncFields = Readonly<Record<string, string | number>>;
 
 /** An ordered list of names and raw JSON values. A name may repeat, and a value may be invalid JSON. */
 type Members = readonly (readonly [string, string])[];
-type Change = (members: Members) => Members;
+type Mutation = (members: Members) => Members;
 
-const BYTES = ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'];
-const FIELDS = ['v', 'alg', 'kid', 'dek_wrap_alg', ...BYTES];
+const BYTE_FIELDS = ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'];
+const FIELDS = ['v', 'alg', 'kid', 'dek_wrap_alg', ...BYTE_FIELDS];
 const NUMBERS = [
   '1.0',
   '1e0',
@@ -31,20 +31,22 @@ const HUGE = 'A'.repeat(400_000);
  * structure. Some results are not valid JSON, and some happen to be genuine.
  */
 export function encMutants(genuine: readonly EncFields[]): fc.Arbitrary<string> {
-  const change = memberChanges(genuine);
-  const inside = fc
-    .tuple(fc.constantFrom(...genuine), fc.array(change, { minLength: 1, maxLength: 2 }), around)
-    .map(([fields, changes, wrap]) => wrap(write(changes.reduce((now, one) => one(now), membersOf(fields)))));
-  const whole = mutantsOf(genuine.map((fields) => write(membersOf(fields))));
-  return fc.oneof({ weight: 5, arbitrary: inside }, { weight: 1, arbitrary: whole });
+  const change = arbitraryMemberMutation(genuine);
+  const fieldMutants = fc
+    .tuple(fc.constantFrom(...genuine), fc.array(change, { minLength: 1, maxLength: 2 }), arbitraryWrapper)
+    .map(([fields, changes, wrap]) =>
+      wrap(formatMembers(changes.reduce((members, mutate) => mutate(members), toMembers(fields)))),
+    );
+  const textMutants = mutantsOf(genuine.map((fields) => formatMembers(toMembers(fields))));
+  return fc.oneof({ weight: 5, arbitrary: fieldMutants }, { weight: 1, arbitrary: textMutants });
 }
 
 export function encText(fields: EncFields): string {
-  return write(membersOf(fields));
+  return formatMembers(toMembers(fields));
 }
 
 /** Generates the wrapper around the eight fields, which is usually the correct one. */
-const around = fc.oneof(
+const arbitraryWrapper = fc.oneof(
   { weight: 9, arbitrary: fc.constant((text: string) => text) },
   {
     weight: 1,
@@ -65,54 +67,58 @@ const around = fc.oneof(
   },
 );
 
-function memberChanges(genuine: readonly EncFields[]): fc.Arbitrary<Change> {
+function arbitraryMemberMutation(genuine: readonly EncFields[]): fc.Arbitrary<Mutation> {
   const field = fc.constantFrom(...FIELDS);
   const other = fc.constantFrom(...genuine);
-  const texts = genuine.flatMap((one) => Object.values(one).map(String));
+  const texts = genuine.flatMap((fields) => Object.values(fields).map(String));
   const json = fc.oneof(
     anyJson().map((value) => JSON.stringify(value)),
     fc.constantFrom(...NUMBERS, JSON.stringify(HUGE)),
   );
   const oddName = fc.constantFrom(...ODD_TEXTS, 'extra', '$enc', 'V', 'v ', 'kid\u0000', 'ct_b64\u200b');
   return fc.oneof(
-    fc.tuple(field, textChanges(texts)).map(([name, change]) => set(name, (text) => onText(text, change))),
     fc
-      .tuple(fc.constantFrom(...BYTES), byteChanges())
-      .map(([name, how]) => set(name, (text) => onBytes(text, how))),
-    fc.tuple(field, field, other).map(([to, from, fields]) => set(to, () => JSON.stringify(fields[from]))),
-    fc.tuple(field, json).map(([name, text]) => set(name, () => text)),
+      .tuple(field, textChanges(texts))
+      .map(([name, change]) => mutateMember(name, (text) => mutateText(text, change))),
+    fc
+      .tuple(fc.constantFrom(...BYTE_FIELDS), arbitraryByteMutation())
+      .map(([name, mutate]) => mutateMember(name, (text) => mutateBytes(text, mutate))),
+    fc
+      .tuple(field, field, other)
+      .map(([to, from, fields]) => mutateMember(to, () => JSON.stringify(fields[from]))),
+    fc.tuple(field, json).map(([name, text]) => mutateMember(name, () => text)),
     field.map(
-      (name): Change =>
+      (name): Mutation =>
         (members) =>
-          members.filter(([one]) => one !== name),
+          members.filter(([key]) => key !== name),
     ),
     fc.tuple(oddName, json).map(
-      ([name, text]): Change =>
+      ([name, text]): Mutation =>
         (members) => [...members, [name, text]],
     ),
-    fc.tuple(field, other).map(([name, fields]): Change => {
+    fc.tuple(field, other).map(([name, fields]): Mutation => {
       return (members) => [...members, [name, JSON.stringify(fields[name])]];
     }),
-    fc.tuple(field, oddName).map(([name, next]): Change => {
-      return (members) => members.map(([one, text]) => [one === name ? next : one, text]);
+    fc.tuple(field, oddName).map(([name, next]): Mutation => {
+      return (members) => members.map(([key, text]) => [key === name ? next : key, text]);
     }),
-    fc.shuffledSubarray(FIELDS, { minLength: FIELDS.length }).map((order): Change => {
+    fc.shuffledSubarray(FIELDS, { minLength: FIELDS.length }).map((order): Mutation => {
       return (members) => members.toSorted(([a], [b]) => order.indexOf(a) - order.indexOf(b));
     }),
   );
 }
 
-function byteChanges(): fc.Arbitrary<(bytes: Buffer) => Uint8Array> {
+function arbitraryByteMutation(): fc.Arbitrary<(bytes: Buffer) => Uint8Array> {
   return fc.oneof(
-    fc.tuple(fc.nat(), fc.nat(7)).map(([place, bit]) => (bytes: Buffer) => {
-      const at = place % Math.max(1, bytes.length);
-      return bytes.map((byte, i) => (i === at ? byte ^ (1 << bit) : byte));
+    fc.tuple(fc.nat(), fc.nat(7)).map(([position, bit]) => (bytes: Buffer) => {
+      const index = position % Math.max(1, bytes.length);
+      return bytes.map((byte, i) => (i === index ? byte ^ (1 << bit) : byte));
     }),
     fc.nat(20).map((count) => (bytes: Buffer) => bytes.subarray(0, Math.max(0, bytes.length - count))),
     fc.nat(20).map((count) => (bytes: Buffer) => bytes.subarray(count)),
     fc
       .uint8Array({ minLength: 1, maxLength: 20 })
-      .map((more) => (bytes: Buffer) => Buffer.concat([bytes, more])),
+      .map((extraBytes) => (bytes: Buffer) => Buffer.concat([bytes, extraBytes])),
     fc.constantFrom<((bytes: Buffer) => Uint8Array)[]>(
       (bytes) => Buffer.concat([bytes, bytes]),
       (bytes) => bytes.toReversed(),
@@ -122,25 +128,25 @@ function byteChanges(): fc.Arbitrary<(bytes: Buffer) => Uint8Array> {
   );
 }
 
-function membersOf(fields: EncFields): Members {
+function toMembers(fields: EncFields): Members {
   return Object.entries(fields).map(([name, value]) => [name, JSON.stringify(value)]);
 }
 
-function write(members: Members): string {
+function formatMembers(members: Members): string {
   return `{"$enc":{${members.map(([name, text]) => `${JSON.stringify(name)}:${text}`).join(',')}}}`;
 }
 
-function set(name: string, how: (text: string) => string): Change {
-  return (members) => members.map(([one, text]) => [one, one === name ? how(text) : text]);
+function mutateMember(name: string, mutate: (text: string) => string): Mutation {
+  return (members) => members.map(([key, text]) => [key, key === name ? mutate(text) : text]);
 }
 
 /** Applies `change` to the contents of a JSON string, or to the raw JSON if it is not a string. */
-function onText(json: string, change: (text: string) => string): string {
+function mutateText(json: string, change: (text: string) => string): string {
   return json.startsWith('"') ? JSON.stringify(change(unquote(json))) : change(json);
 }
 
-function onBytes(json: string, how: (bytes: Buffer) => Uint8Array): string {
-  return JSON.stringify(Buffer.from(how(Buffer.from(unquote(json), 'base64'))).toString('base64'));
+function mutateBytes(json: string, mutate: (bytes: Buffer) => Uint8Array): string {
+  return JSON.stringify(Buffer.from(mutate(Buffer.from(unquote(json), 'base64'))).toString('base64'));
 }
 
 function unquote(json: string): string {

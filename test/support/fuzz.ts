@@ -3,9 +3,9 @@ import { ColonnadeError } from '@colonnade/contracts';
 import { generatedCases } from './generated-cases.ts';
 import { fc } from './property.ts';
 
-/** Returns property options that run `all` cases in the soak run, and a sample in other runs. */
-export function fuzzRuns(all: number): { numRuns: number } {
-  return { numRuns: generatedCases(all, 50) };
+/** Returns property options that run `total` cases in the soak run, and a sample in other runs. */
+export function fuzzRuns(total: number): { numRuns: number } {
+  return { numRuns: generatedCases(total, 50) };
 }
 
 /** Property names that every object has, and strings that tend to trip up parsers. */
@@ -15,50 +15,54 @@ export const ODD_TEXTS = [
   ...['=', '==', '+', '/', '-', '_', '.', '..', '../', '%00', '%2e', '\\', '"', "'", ';', ':', 'e30', 'AAAA'],
 ];
 
-type Change = (text: string) => string;
-const ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
-const STANDARD = ALPHABET.replace('-_', '+/');
+type Mutation = (text: string) => string;
+const BASE64URL_ALPHABET = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
+const BASE64_ALPHABET = BASE64URL_ALPHABET.replace('-_', '+/');
 
 /**
  * Generates malicious or accidental changes to a string's bits, characters, parts, length or encoding.
  * @param others strings whose parts may be spliced in
  */
-export function textChanges(others: readonly string[]): fc.Arbitrary<Change> {
-  const place = fc.nat();
-  const odd = fc.constantFrom(...ODD_TEXTS);
+export function textChanges(others: readonly string[]): fc.Arbitrary<Mutation> {
+  const anyPosition = fc.nat();
+  const trickyString = fc.constantFrom(...ODD_TEXTS);
   const insert = fc.oneof(
-    odd,
+    trickyString,
     fc.string({ unit: 'binary', maxLength: 6 }),
     fc.base64String({ maxLength: 8 }),
   );
   const length = fc.constantFrom(1, 2, 3, 4, 1000, 60_000);
   return fc.oneof(
-    fc.tuple(place, fc.nat(7)).map(([p, bit]) => changeAt(p, (c) => c ^ (1 << bit))),
-    fc.tuple(place, fc.nat(12), insert).map(([p, drop, text]) => splice(p, drop, text)),
-    place.map(
-      (p): Change =>
+    fc
+      .tuple(anyPosition, fc.nat(7))
+      .map(([position, bit]) => changeAt(position, (code) => code ^ (1 << bit))),
+    fc.tuple(anyPosition, fc.nat(12), insert).map(([position, drop, text]) => splice(position, drop, text)),
+    anyPosition.map(
+      (position): Mutation =>
         (text) =>
-          text.slice(0, p % (text.length + 1)),
+          text.slice(0, position % (text.length + 1)),
     ),
-    place.map(
-      (p): Change =>
+    anyPosition.map(
+      (position): Mutation =>
         (text) =>
-          text.slice(p % (text.length + 1)),
+          text.slice(position % (text.length + 1)),
     ),
     fc.constantFrom('', '.', ',', ' ', '\n').map(
-      (between): Change =>
+      (separator): Mutation =>
         (text) =>
-          text + between + text,
+          text + separator + text,
     ),
     fc.tuple(fc.constantFrom('A', '=', '.', '\u0000', '𐀀'), length).map(
-      ([c, n]) =>
+      ([character, count]) =>
         (text: string) =>
-          text + c.repeat(n),
+          text + character.repeat(count),
     ),
-    fc.tuple(fc.constantFrom(...others), place, place).map(([other, i, j]) => swapPart(other, i, j)),
-    fc.tuple(odd, place).map(([text, i]) => swapPart(text, i, 0)),
-    place.map((i) => changePart(i, (part) => reencodeBase64(part, i))),
-    fc.constantFrom<Change[]>(
+    fc
+      .tuple(fc.constantFrom(...others), anyPosition, anyPosition)
+      .map(([other, i, j]) => swapPart(other, i, j)),
+    fc.tuple(trickyString, anyPosition).map(([text, i]) => swapPart(text, i, 0)),
+    anyPosition.map((i) => changePart(i, (part) => reencodeBase64(part, i))),
+    fc.constantFrom<Mutation[]>(
       (text) => text.toUpperCase(),
       (text) => text.toLowerCase(),
       (text) => encodeURIComponent(text.toWellFormed()),
@@ -78,7 +82,7 @@ export function textChanges(others: readonly string[]): fc.Arbitrary<Change> {
 export function mutantsOf(genuine: readonly string[]): fc.Arbitrary<string> {
   return fc
     .tuple(fc.constantFrom(...genuine), fc.array(textChanges(genuine), { minLength: 1, maxLength: 3 }))
-    .map(([text, changes]) => changes.reduce((now, change) => change(now), text));
+    .map(([text, changes]) => changes.reduce((current, change) => change(current), text));
 }
 
 /** Generates arbitrary JSON, including values that programs tend to confuse. */
@@ -94,14 +98,14 @@ export function anyJson(): fc.Arbitrary<unknown> {
  * secret.
  */
 export async function assertRefused(
-  ask: () => unknown,
+  send: () => unknown,
   { codes, secrets }: { codes: readonly string[]; secrets: readonly string[] },
 ): Promise<void> {
   const outcome: unknown = await Promise.resolve()
-    .then(ask)
+    .then(send)
     .then(
       () => 'it was let through',
-      (thrown: unknown) => thrown,
+      (error: unknown) => error,
     );
   assert.ok(outcome instanceof ColonnadeError, String(outcome));
   assert.ok(
@@ -134,45 +138,47 @@ export function assertNoSecretIn(text: string, secrets: readonly string[]): void
     assert.ok(part.length < 8 || !text.includes(part), 'the answer holds a part of what is secret');
 }
 
-function changeAt(place: number, how: (code: number) => number): Change {
+function changeAt(position: number, mutate: (code: number) => number): Mutation {
   return (text) => {
-    const at = place % Math.max(1, text.length);
-    return text.slice(0, at) + String.fromCharCode(how(text.charCodeAt(at) || 0)) + text.slice(at + 1);
+    const index = position % Math.max(1, text.length);
+    return (
+      text.slice(0, index) + String.fromCharCode(mutate(text.charCodeAt(index) || 0)) + text.slice(index + 1)
+    );
   };
 }
 
-function splice(place: number, drop: number, insert: string): Change {
+function splice(position: number, drop: number, insert: string): Mutation {
   return (text) => {
-    const at = place % (text.length + 1);
-    return text.slice(0, at) + insert + text.slice(at + drop);
+    const index = position % (text.length + 1);
+    return text.slice(0, index) + insert + text.slice(index + drop);
   };
 }
 
 /** Changes one part of a string. Parts are separated by dots, or by underscores if there is no dot. */
-function changePart(place: number, how: (part: string) => string): Change {
+function changePart(position: number, mutate: (part: string) => string): Mutation {
   return (text) => {
-    const between = text.includes('.') ? '.' : '_';
-    const parts = text.split(between);
-    const at = place % parts.length;
-    return parts.map((part, i) => (i === at ? how(part) : part)).join(between);
+    const separator = text.includes('.') ? '.' : '_';
+    const parts = text.split(separator);
+    const index = position % parts.length;
+    return parts.map((part, i) => (i === index ? mutate(part) : part)).join(separator);
   };
 }
 
-function swapPart(other: string, place: number, from: number): Change {
+function swapPart(other: string, position: number, from: number): Mutation {
   const parts = other.split(other.includes('.') ? '.' : '_');
-  return changePart(place, () => parts[from % parts.length] ?? '');
+  return changePart(position, () => parts[from % parts.length] ?? '');
 }
 
 /** Returns different base64 for the same bytes, using stray trailing bits, padding or spaces. */
-function reencodeBase64(part: string, place: number): string {
+function reencodeBase64(part: string, position: number): string {
   const last = part.at(-1) ?? '';
-  const alphabet = ALPHABET.includes(last) ? ALPHABET : STANDARD;
-  const stray = alphabet[alphabet.indexOf(last) ^ ((place % 3) + 1)] ?? last;
+  const alphabet = BASE64URL_ALPHABET.includes(last) ? BASE64URL_ALPHABET : BASE64_ALPHABET;
+  const stray = alphabet[alphabet.indexOf(last) ^ ((position % 3) + 1)] ?? last;
   const spellings = [
     `${part.slice(0, -1)}${stray}`,
     `${part}=`,
     `${part}==`,
     `${part.slice(0, 4)}\n${part.slice(4)}`,
   ];
-  return spellings[place % spellings.length] as string;
+  return spellings[position % spellings.length] as string;
 }

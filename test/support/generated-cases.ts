@@ -6,13 +6,13 @@ const file = process.argv[1] ?? '';
 export const isSoakTest = process.env.COLONNADE_TEST_SOAK === '1' || file.endsWith('.soak.test.ts');
 
 /** The fraction of cases to run outside the soak run. */
-const SAMPLE = 1 / 20;
+const SAMPLE_FRACTION = 1 / 20;
 
 /**
  * Returns how many cases a test should generate: all of them in the soak run, and a twentieth otherwise.
- * @param all a whole number
- * @param atLeast the smallest sample that still covers each kind of case
+ * @param total a whole number
+ * @param minimum the smallest sample that still covers each kind of case
  */
-export function generatedCases(all: number, atLeast = 0): number {
-  return isSoakTest ? all : Math.min(all, Math.max(atLeast, Math.ceil(all * SAMPLE)));
+export function generatedCases(total: number, minimum = 0): number {
+  return isSoakTest ? total : Math.min(total, Math.max(minimum, Math.ceil(total * SAMPLE_FRACTION)));
 }

@@ -11,38 +11,47 @@ import { waitFor } from './wait-for.ts';
 /** Helpers for reading a pillar-api's health as an admin and Prometheus see it. */
 export function watchHealth(url: string, token: string) {
   const get = (route: string) => fetch(url + route, { headers: { authorization: `Bearer ${token}` } });
-  const report = async (): Promise<HealthReport> => {
-    const answer = await get('/health');
-    assert.equal(answer.status, 200, await answer.clone().text());
-    return (await answer.json()) as HealthReport;
+  const fetchReport = async (): Promise<HealthReport> => {
+    const response = await get('/health');
+    assert.equal(response.status, 200, await response.clone().text());
+    return (await response.json()) as HealthReport;
   };
-  const lines = async (): Promise<string> => {
-    const { problems } = await report();
+  const fetchProblemText = async (): Promise<string> => {
+    const { problems } = await fetchReport();
     return problems.map(({ title, detail }) => `${title}. ${detail}`).join('\n');
   };
-  const warnings = async (): Promise<string> => ((await report()).warnings ?? []).join('\n');
+  const fetchWarningText = async (): Promise<string> => ((await fetchReport()).warnings ?? []).join('\n');
   /** Waits for a line in the health report, and for the metric that triggers its alert. */
-  const untilNamed = (check: HealthCheckName, line: RegExp, among: 'problems' | 'warnings' = 'problems') =>
+  const waitForFinding = (
+    check: HealthCheckName,
+    line: RegExp,
+    section: 'problems' | 'warnings' = 'problems',
+  ) =>
     waitFor(
       String(line),
       async () => {
-        assert.match(await (among === 'problems' ? lines() : warnings()), line);
+        assert.match(await (section === 'problems' ? fetchProblemText() : fetchWarningText()), line);
         const metric = new RegExp(`^colonnade_health_problem\\{check="${check}"`, 'mu');
         assert.match(await (await get('/metrics')).text(), metric);
         return true;
       },
       { limitMs: 120_000, everyMs: 500 },
     );
-  return { report, lines, warnings, untilNamed };
+  return {
+    report: fetchReport,
+    lines: fetchProblemText,
+    warnings: fetchWarningText,
+    untilNamed: waitForFinding,
+  };
 }
 
 /** Starts a lone pillar-api on the bus. Its store is an empty SQLite file, unless `env` sets `STORE_URL`. */
 export async function startHealthApi(bus: RealBus, env: Readonly<Record<string, string>> = {}) {
-  await using started = new AsyncDisposableStack();
-  const { path: dir } = started.use(await tempDir('health-api'));
+  await using startup = new AsyncDisposableStack();
+  const { path: dir } = startup.use(await tempDir('health-api'));
   const token = `col_${randomBytes(8).toString('hex')}_${randomBytes(32).toString('base64url')}`;
   await writeFile(path.join(dir, 'token'), token, { mode: 0o600 });
-  const api = started.use(
+  const api = startup.use(
     await startService({
       name: 'pillar-api',
       portVariable: 'HTTP_PORT',
@@ -57,6 +66,11 @@ export async function startHealthApi(bus: RealBus, env: Readonly<Record<string, 
       },
     }),
   );
-  const owned = started.move();
-  return { ...watchHealth(api.url, token), api, token, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  const resources = startup.move();
+  return {
+    ...watchHealth(api.url, token),
+    api,
+    token,
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
+  };
 }

@@ -33,7 +33,7 @@ export function skipWithoutImage(): false | string {
   return process.platform === 'linux' && process.getuid?.() === 0 ? false : 'containers need Linux and root';
 }
 
-const ENTER = `root=$1 user=$2 workdir=$3; shift 3
+const CHROOT_SCRIPT = `root=$1 user=$2 workdir=$3; shift 3
 mount --bind "$root" "$root"
 for base in usr/bin usr/sbin usr/lib usr/lib64 usr/share etc/ssl etc/alternatives; do
   [ ! -d "/$base" ] || { mkdir -p "$root/$base"; mount --bind -o ro "/$base" "$root/$base"; }
@@ -52,8 +52,8 @@ exec chroot --userspec="$user" --groups= "$root" env -i -C "$workdir" PATH=/usr/
  * @throws Error if a step fails or uses an unsupported instruction
  */
 export async function buildImage(): Promise<Image> {
-  await using built = new AsyncDisposableStack();
-  const dir = built.use(await tempDir('image')).path;
+  await using startup = new AsyncDisposableStack();
+  const dir = startup.use(await tempDir('image')).path;
   const root = path.join(dir, 'root');
   await writeBase(root);
   const settings = new Map<string, string>();
@@ -62,18 +62,26 @@ export async function buildImage(): Promise<Image> {
     if (['FROM', 'WORKDIR', 'USER', 'CMD'].includes(name)) settings.set(name, rest);
     else await runStep(line, path.join(dir, 'stage'), root);
   }
-  const kept = built.move();
+  const resources = startup.move();
   const workdir = settings.get('WORKDIR') ?? '/';
   return {
     root,
     workdir,
     container({ command = JSON.parse(settings.get('CMD') ?? ''), user, env = {}, mounts = {} } = {}) {
-      const place = [root, user ?? settings.get('USER') ?? '0:0', workdir];
+      const chrootArgs = [root, user ?? settings.get('USER') ?? '0:0', workdir];
       const variables = Object.entries(env).map(([name, value]) => `${name}=${value}`);
-      const enter = ['--mount', 'sh', '-ec', ENTER, 'sh', ...place, ...Object.entries(mounts).flat()];
-      return { command: 'unshare', args: [...enter, '--', ...variables, ...command] };
+      const unshareArgs = [
+        '--mount',
+        'sh',
+        '-ec',
+        CHROOT_SCRIPT,
+        'sh',
+        ...chrootArgs,
+        ...Object.entries(mounts).flat(),
+      ];
+      return { command: 'unshare', args: [...unshareArgs, '--', ...variables, ...command] };
     },
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
@@ -88,13 +96,13 @@ async function writeBase(root: string): Promise<void> {
 
 async function runStep(line: string, stage: string, root: string): Promise<unknown> {
   const args = line.split(' ').slice(2);
-  const inStage = (word: string) =>
-    word.startsWith('/checkout') ? word.replace('/checkout', checkout) : word.replace(/^\//u, `${stage}/`);
+  const toStagePath = (arg: string) =>
+    arg.startsWith('/checkout') ? arg.replace('/checkout', checkout) : arg.replace(/^\//u, `${stage}/`);
   if (line === 'COPY . /checkout' || line.startsWith('RUN apt-get ')) return;
-  if (line.startsWith('RUN node ')) return await run(process.execPath, args.map(inStage));
+  if (line.startsWith('RUN node ')) return await run(process.execPath, args.map(toStagePath));
   if (line.startsWith('RUN useradd ')) return await run('useradd', ['--prefix', root, ...args]);
   if (!line.startsWith('COPY --from=')) throw new Error(`the tests cannot run this step: ${line}`);
   const [from = '', to = ''] = args;
   if (from === '/usr/local/bin/node') return await cp(process.execPath, root + to);
-  return await run('mv', [inStage(from), root + to]);
+  return await run('mv', [toStagePath(from), root + to]);
 }

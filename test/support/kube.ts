@@ -28,7 +28,7 @@ export type Kube = AsyncDisposable & {
   /** Sends a request with a token, or anonymously if the token is null. */
   call(
     method: string,
-    where: string,
+    route: string,
     options?: { body?: Value | string; token?: string | null; type?: string },
   ): Promise<{ status: number; value: Value }>;
   /** Stops the API server gracefully, so that its audit backends flush. An open watch makes it use all of `limitMs`. */
@@ -37,7 +37,7 @@ export type Kube = AsyncDisposable & {
   restartApiserver(): Promise<void>;
 };
 
-const READY_LIMIT_MS = 180_000;
+const READY_TIMEOUT_MS = 180_000;
 
 /**
  * Starts a real kube-apiserver and etcd for one test, with free ports, fresh state, RBAC, and an `admin-token` that can
@@ -47,31 +47,31 @@ const READY_LIMIT_MS = 180_000;
  */
 export async function startKube(options: KubeOptions = {}): Promise<Kube> {
   const programs = await findKube();
-  await using started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir('kube')).path;
+  await using startup = new AsyncDisposableStack();
+  const dir = startup.use(await tempDir('kube')).path;
   const [etcdPort, peerPort, port] = [await freePort(), await freePort(), await freePort()];
-  started.use(await startEtcd(programs.etcd, dir, etcdPort, peerPort));
+  startup.use(await startEtcd(programs.etcd, dir, etcdPort, peerPort));
   const auditLog = path.join(dir, 'audit.log');
-  const args = await apiserverFlags(dir, etcdPort, port, auditLog, options);
+  const args = await prepareApiserverFlags(dir, etcdPort, port, auditLog, options);
   const launch = () =>
     startChild({ command: programs.apiserver, args, logFile: path.join(dir, 'apiserver.log') });
   let apiserver = await launch();
-  started.defer(() => apiserver[Symbol.asyncDispose]());
+  startup.defer(() => apiserver[Symbol.asyncDispose]());
   const url = `https://127.0.0.1:${port}`;
   const certificate = path.join(dir, 'pki', 'apiserver.crt');
-  const call: Kube['call'] = (method, where, how = {}) =>
-    sendToKube(`${url}${where}`, certificate, method, how);
-  const untilReady = () =>
+  const call: Kube['call'] = (method, route, requestOptions = {}) =>
+    sendToKube(`${url}${route}`, certificate, method, requestOptions);
+  const waitUntilReady = () =>
     waitFor(
       'the API server',
       async () => {
-        if (apiserver.exit !== undefined) throw new Error(`it ended: ${await endOfLog(dir)}`);
+        if (apiserver.exit !== undefined) throw new Error(`it ended: ${await readLogTail(dir)}`);
         return (await call('GET', '/readyz')).status === 200;
       },
-      { limitMs: READY_LIMIT_MS, everyMs: 200 },
+      { limitMs: READY_TIMEOUT_MS, everyMs: 200 },
     );
-  await untilReady();
-  const owned = started.move();
+  await waitUntilReady();
+  const resources = startup.move();
   return {
     url,
     dir,
@@ -83,9 +83,9 @@ export async function startKube(options: KubeOptions = {}): Promise<Kube> {
       // With a watch open, a graceful shutdown would take a full minute.
       await apiserver.stop(1000);
       apiserver = await launch();
-      await untilReady();
+      await waitUntilReady();
     },
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
@@ -107,7 +107,7 @@ function startEtcd(command: string, dir: string, port: number, peerPort: number)
   });
 }
 
-async function apiserverFlags(
+async function prepareApiserverFlags(
   dir: string,
   etcdPort: number,
   port: number,
@@ -120,9 +120,9 @@ async function apiserverFlags(
   const files = { key: path.join(pki, 'sa.key'), pub: path.join(pki, 'sa.pub') };
   await writeFile(files.key, privateKey.export({ type: 'pkcs1', format: 'pem' }), { mode: 0o600 });
   await writeFile(files.pub, publicKey.export({ type: 'spki', format: 'pem' }));
-  const everyone = { 'admin-token': { user: 'admin', groups: ['system:masters'] }, ...tokens };
-  const rows = Object.entries(everyone).map(
-    ([t, { user, groups }]) => `${t},${user},${user}-uid,"${groups.join(',')}"`,
+  const allTokens = { 'admin-token': { user: 'admin', groups: ['system:masters'] }, ...tokens };
+  const rows = Object.entries(allTokens).map(
+    ([token, { user, groups }]) => `${token},${user},${user}-uid,"${groups.join(',')}"`,
   );
   await writeFile(path.join(dir, 'tokens.csv'), `${rows.join('\n')}\n`, { mode: 0o600 });
   const audit: string[] = [];
@@ -159,18 +159,18 @@ export async function sendToKube(
   url: string,
   certificate: string,
   method: string,
-  how: NonNullable<Parameters<Kube['call']>[2]>,
+  requestOptions: NonNullable<Parameters<Kube['call']>[2]>,
 ): Promise<{ status: number; value: Value }> {
-  const { body, token = 'admin-token', type = 'application/json' } = how;
+  const { body, token = 'admin-token', type = 'application/json' } = requestOptions;
   const ca = await readFile(certificate);
   const headers = { 'content-type': type, ...(token === null ? {} : { authorization: `Bearer ${token}` }) };
   const { promise, resolve, reject } = Promise.withResolvers<{ status: number; value: Value }>();
   const request = https.request(url, { method, ca, headers, agent: false, timeout: 10_000 }, (response) => {
-    const parts: Buffer[] = [];
-    response.on('data', (part: Buffer) => parts.push(part));
+    const chunks: Buffer[] = [];
+    response.on('data', (chunk: Buffer) => chunks.push(chunk));
     response.on('error', reject);
     response.on('end', () => {
-      const text = Buffer.concat(parts).toString('utf8');
+      const text = Buffer.concat(chunks).toString('utf8');
       resolve({ status: response.statusCode ?? 0, value: readBody(text) });
     });
   });
@@ -195,7 +195,7 @@ function bigintAsNumber(_key: string, value: unknown): unknown {
   return typeof value === 'bigint' ? Number(value) : value;
 }
 
-async function endOfLog(dir: string): Promise<string> {
+async function readLogTail(dir: string): Promise<string> {
   const text = await readFile(path.join(dir, 'apiserver.log'), 'utf8').catch(() => '');
   return text.trim().split('\n').slice(-5).join('\n');
 }

@@ -1,9 +1,9 @@
 import { mkdir, rm, stat, utimes } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 
-/** The lock holder sends a heartbeat at this interval, and is presumed dead after `silenceMs` without one. */
+/** The lock holder sends a heartbeat at this interval, and is presumed dead after `staleAfterMs` without one. */
 const heartbeatMs = 5_000;
-const silenceMs = 60_000;
+const staleAfterMs = 60_000;
 
 /**
  * Runs `work` in one process at a time. The lock only avoids duplicate work: two processes may occasionally both hold
@@ -12,26 +12,26 @@ const silenceMs = 60_000;
  */
 export async function withLock(lock: string, work: () => Promise<void>): Promise<void> {
   for (;;) {
-    const mine = await mkdir(lock).then(
+    const isAcquired = await mkdir(lock).then(
       () => true,
       (error: NodeJS.ErrnoException) => {
         if (error.code === 'EEXIST') return false;
         throw error;
       },
     );
-    if (mine) break;
+    if (isAcquired) break;
     const info = await stat(lock).catch(() => undefined);
-    if (info && Date.now() - info.mtimeMs < silenceMs) {
+    if (info && Date.now() - info.mtimeMs < staleAfterMs) {
       await delay(250);
       continue;
     }
     await rm(lock, { recursive: true, force: true });
   }
-  const beat = setInterval(() => void utimes(lock, new Date(), new Date()).catch(() => {}), heartbeatMs);
+  const heartbeat = setInterval(() => void utimes(lock, new Date(), new Date()).catch(() => {}), heartbeatMs);
   try {
     await work();
   } finally {
-    clearInterval(beat);
+    clearInterval(heartbeat);
     await rm(lock, { recursive: true, force: true });
   }
 }

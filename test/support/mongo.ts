@@ -33,18 +33,22 @@ export async function skipWithoutMongod(): Promise<false | string> {
  * owned by this process. A test that kills or configures servers should use `startReplicaSet` instead.
  */
 export async function mongoForTests(): Promise<TestMongo> {
-  if (process.env.MONGODB_URL) return shareMongo(process.env.MONGODB_URL);
-  const own = await startReplicaSet();
-  return { url: own.url, freshDatabase: nameDatabase, [Symbol.asyncDispose]: own[Symbol.asyncDispose] };
+  if (process.env.MONGODB_URL) return useSharedMongo(process.env.MONGODB_URL);
+  const replicaSet = await startReplicaSet();
+  return {
+    url: replicaSet.url,
+    freshDatabase: nameDatabase,
+    [Symbol.asyncDispose]: replicaSet[Symbol.asyncDispose],
+  };
 }
 
 export function nameDatabase(): string {
   return `colonnade_${randomBytes(6).toString('hex')}`;
 }
 
-function shareMongo(text: string): TestMongo {
+function useSharedMongo(connectionString: string): TestMongo {
   const [, scheme, , user, password, rest] =
-    /^(mongodb(?:\+srv)?:\/\/)(([^:@/]*)(?::([^@/]*))?@)?(.*)$/u.exec(text) ?? [];
+    /^(mongodb(?:\+srv)?:\/\/)(([^:@/]*)(?::([^@/]*))?@)?(.*)$/u.exec(connectionString) ?? [];
   const account = {
     ...(user === undefined ? {} : { user: decodeURIComponent(user) }),
     ...(password === undefined ? {} : { password: decodeURIComponent(password) }),
@@ -59,7 +63,7 @@ function shareMongo(text: string): TestMongo {
       return name;
     },
     [Symbol.asyncDispose]: async () => {
-      await using client = new MongoClient(text);
+      await using client = new MongoClient(connectionString);
       for (const name of names) await client.db(name).dropDatabase();
     },
   };

@@ -28,15 +28,15 @@ export async function startNatsCluster(configText: string, advertise = true): Pr
     if (!routePorts.includes(port)) routePorts.push(port);
   }
   const routes = routePorts.map((port) => `nats://127.0.0.1:${port}`).join(', ');
-  await using started = new AsyncDisposableStack();
+  await using startup = new AsyncDisposableStack();
   const servers: NatsServer[] = [];
-  for (const [at, port] of routePorts.entries()) {
-    const own = [
+  for (const [index, port] of routePorts.entries()) {
+    const configLines = [
       configText.replace(/^server_name:.*$/mu, ''),
-      `server_name: "${NAME}-${at}"`,
+      `server_name: "${NAME}-${index}"`,
       `cluster { name: "${NAME}", listen: "127.0.0.1:${port}", routes: [${routes}], no_advertise: ${!advertise} }\n`,
     ];
-    servers.push(started.use(await natsForTests({ configText: own.join('\n') })));
+    servers.push(startup.use(await natsForTests({ configText: configLines.join('\n') })));
   }
   const knowsLeader = async ({ logFile }: NatsServer) =>
     /new (?:JetStream cluster )?metadata leader/u.test(await readFile(logFile, 'utf8'));
@@ -45,11 +45,11 @@ export async function startNatsCluster(configText: string, advertise = true): Pr
     async () => (await Promise.all(servers.map(knowsLeader))).every(Boolean),
     { limitMs: 60_000 },
   );
-  const owned = started.move();
+  const resources = startup.move();
   return {
     urls: servers.map(({ url }) => url).join(','),
     servers,
     named: (name) => servers[Number(name.slice(NAME.length + 1))] as NatsServer,
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

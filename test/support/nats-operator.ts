@@ -18,12 +18,12 @@ const UNLIMITED = { subs: -1, data: -1, payload: -1 };
 
 /** @param limits the account's limits, as they are named in its JWT */
 export function createNatsOperator(limits: object = { disk_storage: -1 }): NatsOperator {
-  const operator = keyOf(nkeys.createOperator());
-  const [system, account] = [keyOf(nkeys.createAccount()), keyOf(nkeys.createAccount())];
-  const issueAccount = (key: Key, name: string, own: object) =>
-    issue(operator, key, name, { type: 'account', limits: { ...UNLIMITED, conn: -1, ...own } });
+  const operator = toKey(nkeys.createOperator());
+  const [system, account] = [toKey(nkeys.createAccount()), toKey(nkeys.createAccount())];
+  const issueAccount = (key: Key, name: string, accountLimits: object) =>
+    issueJwt(operator, key, name, { type: 'account', limits: { ...UNLIMITED, conn: -1, ...accountLimits } });
   return {
-    configText: `operator: "${issue(operator, operator, 'company', { type: 'operator' })}"
+    configText: `operator: "${issueJwt(operator, operator, 'company', { type: 'operator' })}"
 system_account: ${system.publicKey}
 resolver: MEMORY
 resolver_preload {
@@ -32,21 +32,21 @@ resolver_preload {
 }
 `,
     issueCreds(name, permissions) {
-      const user = keyOf(nkeys.createUser());
+      const user = toKey(nkeys.createUser());
       const claims = { type: 'user', ...UNLIMITED, pub: permissions?.publish, sub: permissions?.subscribe };
       const block = (title: string, text: string) =>
         `-----BEGIN ${title}-----\n${text}\n------END ${title}------\n`;
-      return `${block('NATS USER JWT', issue(account, user, name, claims))}\n*** Keep the seed secret. ***\n\n${block('USER NKEY SEED', user.seed)}`;
+      return `${block('NATS USER JWT', issueJwt(account, user, name, claims))}\n*** Keep the seed secret. ***\n\n${block('USER NKEY SEED', user.seed)}`;
     },
   };
 }
 
-function keyOf(pair: { getSeed(): Uint8Array }): Key {
+function toKey(pair: { getSeed(): Uint8Array }): Key {
   const seed = Buffer.from(pair.getSeed()).toString();
   return { seed, ...openSeed(seed) };
 }
 
-function issue(issuer: Key, subject: Key, name: string, claims: object): string {
+function issueJwt(issuer: Key, subject: Key, name: string, claims: object): string {
   const names = { jti: randomUUID(), iss: issuer.publicKey, sub: subject.publicKey, name };
   const payload = { ...names, iat: Math.floor(Date.now() / 1000), nats: { ...claims, version: 2 } };
   const text = [{ typ: 'JWT', alg: 'ed25519-nkey' }, payload]

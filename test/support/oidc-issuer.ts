@@ -18,7 +18,7 @@ export async function startOidcIssuer(
   host: string,
   material: { cert: string; key: string },
 ): Promise<OidcIssuer> {
-  let current = newKey(0);
+  let current = generateKey(0);
   let number = 0;
   const clientId = 'colonnade-test';
   const server = createServer({ ...material }, (request, response) => {
@@ -54,7 +54,7 @@ export async function startOidcIssuer(
     },
     freshToken(subject) {
       number += 1;
-      current = newKey(number);
+      current = generateKey(number);
       const seconds = Math.floor(Date.now() / 1000);
       const claims = { iss: url, aud: clientId, sub: subject, iat: seconds - 5, exp: seconds + 600 };
       return signToken(current, claims);
@@ -69,14 +69,14 @@ export async function startOidcIssuer(
 
 type SigningKey = { kid: string; privateKey: KeyObject; jwk: object };
 
-function newKey(number: number): SigningKey {
+function generateKey(number: number): SigningKey {
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const kid = `key-${number}`;
   return { kid, privateKey, jwk: { ...publicKey.export({ format: 'jwk' }), kid, use: 'sig', alg: 'RS256' } };
 }
 
 function signToken({ kid, privateKey }: SigningKey, claims: object): string {
-  const part = (x: object) => Buffer.from(JSON.stringify(x)).toString('base64url');
-  const text = `${part({ alg: 'RS256', kid, typ: 'JWT' })}.${part(claims)}`;
+  const encodeSegment = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');
+  const text = `${encodeSegment({ alg: 'RS256', kid, typ: 'JWT' })}.${encodeSegment(claims)}`;
   return `${text}.${sign('sha256', Buffer.from(text), privateKey).toString('base64url')}`;
 }

@@ -16,7 +16,7 @@ const VERSIONS = ['3.10', '3.11', '3.12', '3.13', '3.14'];
 /** The Pythons in the official packages of Salt 3008, and of 3006 and 3007, with the versions that can stand in. */
 const BUNDLED = { '3.14': VERSIONS, '3.11': ['3.10', '3.11', '3.12'] };
 
-type Bundled = keyof typeof BUNDLED;
+type BundledVersion = keyof typeof BUNDLED;
 type Python = { command: string; version: string };
 
 /** Salt needs timelib, which pip compiles with Python's headers. */
@@ -26,16 +26,17 @@ print("%d.%d.%d" % sys.version_info[:3])`;
 
 /**
  * Finds a Python that can create virtual environments.
- * @param wanted a version to get from conda-forge. Without micromamba, an installed Python has to do
+ * @param preferredVersion a version to get from conda-forge. Without micromamba, an installed Python has to do
  * @throws Error that says what to install
  */
-export async function findPython(wanted?: Bundled): Promise<Python> {
-  const versions = wanted === undefined ? VERSIONS : BUNDLED[wanted];
-  const best = wanted && ((await findInConda(wanted)) ?? (await findInstalled([wanted])));
-  const found = best ?? (await findInstalled(versions));
-  if (found !== undefined) return found;
+export async function findPython(preferredVersion?: BundledVersion): Promise<Python> {
+  const versions = preferredVersion === undefined ? VERSIONS : BUNDLED[preferredVersion];
+  const best =
+    preferredVersion && ((await findInConda(preferredVersion)) ?? (await findInstalled([preferredVersion])));
+  const python = best ?? (await findInstalled(versions));
+  if (python !== undefined) return python;
   // The distribution's own Python may be too new for an older Salt.
-  const advice = `install ${wanted === undefined ? '' : 'micromamba, or '}the packages python3-venv and python3-dev`;
+  const advice = `install ${preferredVersion === undefined ? '' : 'micromamba, or '}the packages python3-venv and python3-dev`;
   throw new Error(
     `no Python ${versions[0]} to ${versions.at(-1)} with venv and headers was found; ${advice}`,
   );
@@ -54,34 +55,38 @@ export async function skipWithoutSalt(): Promise<false | string> {
 
 /** Prefers the system Python: distributions optimize their builds, which cuts Salt's run time by a quarter. */
 async function findInstalled(versions: readonly string[]): Promise<Python | undefined> {
-  for (const command of ['/usr/bin/python3', 'python3', ...versions.map((one) => `python${one}`)]) {
+  for (const command of ['/usr/bin/python3', 'python3', ...versions.map((version) => `python${version}`)]) {
     const python = await probe(command);
-    if (versions.some((one) => python?.version.startsWith(`${one}.`))) return python;
+    if (versions.some((version) => python?.version.startsWith(`${version}.`))) return python;
   }
   return undefined;
 }
 
-async function findInConda(version: Bundled): Promise<Python | undefined> {
+async function findInConda(version: BundledVersion): Promise<Python | undefined> {
   if (findOnPath('micromamba', process.env).length === 0) return undefined;
   return await probe(path.join(await installFromConda(`python${version}`), 'python3'));
 }
 
 async function probe(command: string): Promise<Python | undefined> {
-  const found = await run(command, ['-c', PROBE]).catch(() => undefined);
-  return found && { command, version: found.stdout.trim() };
+  const result = await run(command, ['-c', PROBE]).catch(() => undefined);
+  return result && { command, version: result.stdout.trim() };
 }
 
 /**
  * Creates a virtual environment with exactly these pinned requirements, once and atomically, in the tools cache. If
  * several processes call this at the same time, one builds it and the others wait.
  * @param name a readable prefix for the folder name, which ends in a hash of the Python version and the requirements
- * @param wanted see `findPython`. An environment with Salt gets the version that Salt's official packages bundle
+ * @param preferredVersion see `findPython`. An environment with Salt gets the version that Salt's official packages bundle
  * @returns the path of its Python
  * @throws Error with the end of pip's output
  */
-export async function ensureVenv(name: string, pins: readonly string[], wanted?: Bundled): Promise<string> {
-  const salt = pins.find((one) => one.startsWith('salt=='));
-  const python = await findPython(salt === undefined ? wanted : bundledWith(salt));
+export async function ensureVenv(
+  name: string,
+  pins: readonly string[],
+  preferredVersion?: BundledVersion,
+): Promise<string> {
+  const salt = pins.find((pin) => pin.startsWith('salt=='));
+  const python = await findPython(salt === undefined ? preferredVersion : getBundledPython(salt));
   // Some of the pinned dependencies of Salt need Python 3.11, so let pip choose older ones.
   const requirements = salt !== undefined && python.version.startsWith('3.10.') ? [salt] : pins;
   const identity = JSON.stringify([python.version, [...requirements].sort()]);
@@ -97,7 +102,7 @@ export async function ensureVenv(name: string, pins: readonly string[], wanted?:
   return path.join(await realpath(link), 'bin', 'python');
 }
 
-function bundledWith(salt: string): Bundled {
+function getBundledPython(salt: string): BundledVersion {
   return /^salt==300[67]\./u.test(salt) ? '3.11' : '3.14';
 }
 
@@ -108,7 +113,7 @@ function bundledWith(salt: string): Bundled {
 async function build(link: string, python: string, requirements: readonly string[]): Promise<void> {
   const dir = `${link}.${randomBytes(4).toString('hex')}`;
   try {
-    await say(python, ['-m', 'venv', dir]);
+    await runBuildStep(python, ['-m', 'venv', dir]);
     const pip = [
       '-m',
       'pip',
@@ -118,7 +123,8 @@ async function build(link: string, python: string, requirements: readonly string
       '--no-compile',
       '--quiet',
     ];
-    if (requirements.length > 0) await say(path.join(dir, 'bin', 'python'), [...pip, ...requirements]);
+    if (requirements.length > 0)
+      await runBuildStep(path.join(dir, 'bin', 'python'), [...pip, ...requirements]);
     const draft = `${dir}.link`;
     await symlink(path.basename(dir), draft);
     await rename(draft, link);
@@ -128,14 +134,14 @@ async function build(link: string, python: string, requirements: readonly string
   }
 }
 
-async function say(command: string, args: readonly string[]): Promise<void> {
+async function runBuildStep(command: string, args: readonly string[]): Promise<void> {
   // Salt's timelib is a single C file that takes more than a minute to compile with optimization.
   const env = { ...process.env, CFLAGS: '-O0 -g0' };
   const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'pipe'], env });
-  let said = '';
+  let output = '';
   for (const stream of [child.stdout, child.stderr]) {
     stream.setEncoding('utf8').on('data', (text: string) => {
-      said = (said + text).slice(-4_000);
+      output = (output + text).slice(-4_000);
     });
   }
   const { promise, resolve, reject } = Promise.withResolvers<void>();
@@ -144,7 +150,7 @@ async function say(command: string, args: readonly string[]): Promise<void> {
     if (code === 0) resolve();
     else
       reject(
-        new Error(`${command} ${args.slice(0, 3).join(' ')} ended with exit code ${code}: ${said.trim()}`),
+        new Error(`${command} ${args.slice(0, 3).join(' ')} ended with exit code ${code}: ${output.trim()}`),
       );
   });
   await promise;

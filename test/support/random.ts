@@ -1,11 +1,11 @@
 /** A seeded source of repeatable random choices. */
 export type Random = {
-  /** Returns a random whole number below `n`. */
-  below(n: number): number;
+  /** Returns a random whole number below `bound`. */
+  below(bound: number): number;
   chance(probability: number): boolean;
   pick<T>(list: readonly T[]): T;
-  /** Picks up to `most` distinct items. */
-  some<T>(list: readonly T[], most: number): T[];
+  /** Picks up to `maxCount` distinct items. */
+  some<T>(list: readonly T[], maxCount: number): T[];
 };
 
 export function createRandom(seed: number): Random {
@@ -16,12 +16,12 @@ export function createRandom(seed: number): Random {
     t = (t + Math.imul(t ^ (t >>> 7), t | 61)) ^ t;
     return ((t ^ (t >>> 14)) >>> 0) / 2 ** 32;
   };
-  const below = (n: number) => Math.floor(next() * n);
+  const below = (bound: number) => Math.floor(next() * bound);
   const pick = <T>(list: readonly T[]) => list[below(list.length)] as T;
   return {
     below,
     chance: (probability) => next() < probability,
     pick,
-    some: (list, most) => [...new Set(Array.from({ length: below(most + 1) }, () => pick(list)))],
+    some: (list, maxCount) => [...new Set(Array.from({ length: below(maxCount + 1) }, () => pick(list)))],
   };
 }

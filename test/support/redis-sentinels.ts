@@ -34,15 +34,15 @@ export async function startRedisWithSentinels(
 ): Promise<RedisWithSentinels> {
   const { path: binary } = await findForTests('redis');
   const password = randomBytes(12).toString('hex');
-  await using started = new AsyncDisposableStack();
+  await using startup = new AsyncDisposableStack();
   const servers: RedisServer[] = [];
   const sentinels: Sentinel[] = [];
   for (const number of [1, 2, 3]) {
-    const own = path.join(dir, `redis-${number}`);
+    const serverDir = path.join(dir, `redis-${number}`);
     const server = await startRedis({
       binary,
       aclUsers,
-      dir: own,
+      dir: serverDir,
       adminPassword: password,
       get extraConfig() {
         const replication = [
@@ -51,26 +51,30 @@ export async function startRedisWithSentinels(
           'repl-diskless-sync-delay 0',
         ];
         // Use `swapdb`, because with `on-empty-db` a replica that has data writes the primary's data to disk first.
-        return [...replication, 'repl-diskless-load swapdb', roleOf(own, servers[0])].join('\n');
+        return [
+          ...replication,
+          'repl-diskless-load swapdb',
+          readReplicaDirective(serverDir, servers[0]),
+        ].join('\n');
       },
     });
-    servers.push(started.use(server));
+    servers.push(startup.use(server));
   }
   for (const number of [1, 2, 3]) {
-    const own = path.join(dir, `sentinel-${number}`);
-    sentinels.push(started.use(await startSentinel(binary, own, servers[0] as RedisServer)));
+    const sentinelDir = path.join(dir, `sentinel-${number}`);
+    sentinels.push(startup.use(await startSentinel(binary, sentinelDir, servers[0] as RedisServer)));
   }
   for (const { logFile } of sentinels) {
     const knowsAll = async () =>
       ((await readFile(logFile, 'utf8')).match(/\+(?:slave|sentinel) /gu) ?? []).length >= 4;
     await waitFor('a Sentinel to know both replicas and both other Sentinels', knowsAll, { limitMs: 60_000 });
   }
-  const owned = started.move();
-  return { servers, sentinels, name: NAME, password, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  const resources = startup.move();
+  return { servers, sentinels, name: NAME, password, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 /** After a restart, a server has the role that the Sentinels wrote into its file. */
-function roleOf(dir: string, first: RedisServer | undefined): string {
+function readReplicaDirective(dir: string, first: RedisServer | undefined): string {
   const file = path.join(dir, 'redis.conf');
   if (existsSync(file)) return /^replicaof .*$/mu.exec(readFileSync(file, 'utf8'))?.[0] ?? '';
   return first === undefined ? '' : `replicaof ${HOST} ${first.port}`;
@@ -90,9 +94,10 @@ async function startSentinel(binary: string, dir: string, primary: RedisServer):
   ];
   await writeFile(file, `${lines.join('\n')}\n`, { mode: 0o600 });
   const launch = async () => {
-    const from = (await readFile(logFile, 'utf8').catch(() => '')).length;
+    const logOffset = (await readFile(logFile, 'utf8').catch(() => '')).length;
     const child = await startChild({ command: binary, args: [file, '--sentinel'], logFile });
-    const isReady = async () => (await readFile(logFile, 'utf8')).includes('+monitor', from) || undefined;
+    const isReady = async () =>
+      (await readFile(logFile, 'utf8')).includes('+monitor', logOffset) || undefined;
     await waitReady('Sentinel', child, logFile, isReady);
     return child;
   };

@@ -20,7 +20,7 @@ import { waitFor } from './wait-for.ts';
 type Build = 'mongodb7' | 'mongodb8';
 
 /** conda-forge's builds of MongoDB 8 use ten times as much CPU per write, which only the soak run can afford. */
-const USUAL_BUILD: Build = isSoakTest ? 'mongodb8' : 'mongodb7';
+const DEFAULT_BUILD: Build = isSoakTest ? 'mongodb8' : 'mongodb7';
 
 export type ReplicaSetOptions = {
   /** The conda-forge build to use if there is no `mongod` on the PATH. */
@@ -58,17 +58,17 @@ export type ReplicaSet = AsyncDisposable & {
   primary(): Promise<ReplicaSetMember>;
 };
 
-type Launch = ReplicaSetOptions & { program: string; dir: string; port: number; alone: boolean };
+type LaunchOptions = ReplicaSetOptions & { program: string; dir: string; port: number; alone: boolean };
 
 const NAME = 'colonnade';
-const START_LIMIT_MS = 120_000;
-const WAIT = { limitMs: START_LIMIT_MS, everyMs: 150 };
+const START_TIMEOUT_MS = 120_000;
+const WAIT = { limitMs: START_TIMEOUT_MS, everyMs: 150 };
 
 /**
  * Finds `mongod` on the PATH, or installs it from conda-forge.
  * @throws Error that explains how to get it
  */
-export async function findMongod(build: Build = USUAL_BUILD): Promise<string> {
+export async function findMongod(build: Build = DEFAULT_BUILD): Promise<string> {
   const [installed] = findOnPath('mongod', process.env);
   return installed ?? path.join(await installFromConda(build), 'mongod');
 }
@@ -79,37 +79,39 @@ export async function findMongod(build: Build = USUAL_BUILD): Promise<string> {
  */
 export async function startReplicaSet(options: ReplicaSetOptions = {}): Promise<ReplicaSet> {
   const program = await findMongod(options.build);
-  await using started = new AsyncDisposableStack();
-  const root = options.root ?? started.use(await tempDir('mongo')).path;
+  await using startup = new AsyncDisposableStack();
+  const root = options.root ?? startup.use(await tempDir('mongo')).path;
   await writeFile(path.join(root, 'member.key'), randomBytes(48).toString('base64'), { mode: 0o600 });
   const numbers = Array.from({ length: options.members ?? 3 }, (_, number) => String(number));
-  const alone = numbers.length === 1;
+  const isSoleMember = numbers.length === 1;
   const members = await Promise.all(
     numbers.map(async (number) => {
       const dir = path.join(root, number);
       await mkdir(dir);
-      return started.use(await startMember({ ...options, program, dir, port: await freePort(), alone }));
+      return startup.use(
+        await startMember({ ...options, program, dir, port: await freePort(), alone: isSoleMember }),
+      );
     }),
   );
   await initiate(members, options);
   const hosts = members.map(({ url }) => new URL(url).host);
-  const owned = started.move();
+  const resources = startup.move();
   return {
     url: `mongodb://${hosts.join(',')}/?replicaSet=${NAME}${options.tls ? '&tls=true' : ''}`,
     members,
     primary: () => findPrimary(members, options),
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
-async function startMember(launch: Launch): Promise<ReplicaSetMember> {
+async function startMember(launch: LaunchOptions): Promise<ReplicaSetMember> {
   const url = `mongodb://127.0.0.1:${launch.port}/?directConnection=true${launch.tls ? '&tls=true' : ''}`;
   const logFile = path.join(launch.dir, 'mongod.log');
   const server = superviseServer(await startProcess(launch, logFile), logFile, async () => {
     const child = await startProcess(launch, logFile);
     // A lone member is briefly a secondary before it elects itself.
     const roles: readonly Role[] = launch.alone ? ['primary'] : ['primary', 'secondary'];
-    await waitFor(`${url} to serve`, async () => roles.includes(await roleOf(url, launch)), WAIT);
+    await waitFor(`${url} to serve`, async () => roles.includes(await fetchRole(url, launch)), WAIT);
     return child;
   });
   return Object.defineProperties(server, {
@@ -118,20 +120,20 @@ async function startMember(launch: Launch): Promise<ReplicaSetMember> {
   }) as ReplicaSetMember;
 }
 
-async function startProcess(launch: Launch, logFile: string) {
-  const from = (await stat(logFile).catch(() => undefined))?.size ?? 0;
-  const args = [...(await flagsOf(launch)), ...(launch.flags ?? [])];
+async function startProcess(launch: LaunchOptions, logFile: string) {
+  const logOffset = (await stat(logFile).catch(() => undefined))?.size ?? 0;
+  const args = [...(await prepareFlags(launch)), ...(launch.flags ?? [])];
   const child = await startChild({ command: launch.program, args, logFile });
   // Check the server's own log, because another process could be listening on the port.
   const isReady = async () =>
-    (await text(createReadStream(logFile, { start: from }))).includes('"Waiting for connections"')
+    (await text(createReadStream(logFile, { start: logOffset }))).includes('"Waiting for connections"')
       ? true
       : undefined;
-  await waitReady('mongod', child, logFile, isReady, { limitMs: START_LIMIT_MS });
+  await waitReady('mongod', child, logFile, isReady, { limitMs: START_TIMEOUT_MS });
   return child;
 }
 
-async function flagsOf({ dir, port, tls, auth, cacheGib = 0.25 }: Launch): Promise<string[]> {
+async function prepareFlags({ dir, port, tls, auth, cacheGib = 0.25 }: LaunchOptions): Promise<string[]> {
   const flags = ['--dbpath', dir, '--bind_ip', '127.0.0.1', '--port', String(port), '--replSet', NAME];
   // Keep the servers small, because several of them share a machine with few cores.
   flags.push('--wiredTigerCacheSizeGB', String(cacheGib), '--oplogSize', '990');
@@ -140,10 +142,10 @@ async function flagsOf({ dir, port, tls, auth, cacheGib = 0.25 }: Launch): Promi
   flags.push('--setParameter', 'shutdownTimeoutMillisForSignaledShutdown=500');
   if (auth?.()) flags.push('--auth', '--keyFile', path.join(dir, '..', 'member.key'));
   if (tls) {
-    const both = path.join(dir, 'server.pem');
-    const parts = [await readFile(tls.certFile, 'utf8'), await readFile(tls.keyFile, 'utf8')];
-    await writeFile(both, parts.join('\n'), { mode: 0o600 });
-    flags.push('--tlsMode', 'requireTLS', '--tlsCertificateKeyFile', both, '--tlsCAFile', tls.caFile);
+    const pemFile = path.join(dir, 'server.pem');
+    const pemBlocks = [await readFile(tls.certFile, 'utf8'), await readFile(tls.keyFile, 'utf8')];
+    await writeFile(pemFile, pemBlocks.join('\n'), { mode: 0o600 });
+    flags.push('--tlsMode', 'requireTLS', '--tlsCertificateKeyFile', pemFile, '--tlsCAFile', tls.caFile);
     if (!tls.clientFile) flags.push('--tlsAllowConnectionsWithoutCertificates');
   }
   return flags;
@@ -165,25 +167,25 @@ async function initiate(members: readonly ReplicaSetMember[], options: ReplicaSe
   };
   const ALREADY_INITIALIZED = 23;
   const isInitiated = () =>
-    command(first.url, options, { replSetInitiate: config }).catch((thrown) => {
-      if (thrown.code !== ALREADY_INITIALIZED) throw thrown;
+    runAdminCommand(first.url, options, { replSetInitiate: config }).catch((error) => {
+      if (error.code !== ALREADY_INITIALIZED) throw error;
       return true;
     });
   await waitFor('the replica set to be initiated', isInitiated, WAIT);
-  const serves = async ({ url }: ReplicaSetMember) => (await roleOf(url, options)) !== 'none';
+  const isServing = async ({ url }: ReplicaSetMember) => (await fetchRole(url, options)) !== 'none';
   await waitFor(
     'the replica set to elect a primary',
     async () => {
-      if ((await roleOf(first.url, options)) === 'primary') return true;
+      if ((await fetchRole(first.url, options)) === 'primary') return true;
       // Force an election now instead of waiting for the election timeout.
-      await command(first.url, options, { replSetStepUp: 1 }).catch(() => undefined);
-      return (await Promise.all(members.map(({ url }) => roleOf(url, options)))).includes('primary');
+      await runAdminCommand(first.url, options, { replSetStepUp: 1 }).catch(() => undefined);
+      return (await Promise.all(members.map(({ url }) => fetchRole(url, options)))).includes('primary');
     },
     WAIT,
   );
   await waitFor(
     'all members to serve',
-    async () => (await Promise.all(members.map(serves))).every(Boolean),
+    async () => (await Promise.all(members.map(isServing))).every(Boolean),
     WAIT,
   );
 }
@@ -196,7 +198,7 @@ function findPrimary(
     'a primary',
     async () => {
       // A killed member refuses the connection, and a suspended one never responds.
-      const roles = await Promise.all(members.map(({ url }) => roleOf(url, options)));
+      const roles = await Promise.all(members.map(({ url }) => fetchRole(url, options)));
       return members[roles.indexOf('primary')];
     },
     WAIT,
@@ -205,19 +207,19 @@ function findPrimary(
 
 type Role = 'primary' | 'secondary' | 'arbiter' | 'none';
 
-async function roleOf(url: string, options: Pick<ReplicaSetOptions, 'tls'>): Promise<Role> {
-  const hello = await command(url, options, { hello: 1 }).catch(() => undefined);
+async function fetchRole(url: string, options: Pick<ReplicaSetOptions, 'tls'>): Promise<Role> {
+  const hello = await runAdminCommand(url, options, { hello: 1 }).catch(() => undefined);
   if (hello?.isWritablePrimary) return 'primary';
   if (hello?.arbiterOnly) return 'arbiter';
   return hello?.secondary ? 'secondary' : 'none';
 }
 
-async function command(url: string, { tls }: Pick<ReplicaSetOptions, 'tls'>, what: object) {
+async function runAdminCommand(url: string, { tls }: Pick<ReplicaSetOptions, 'tls'>, command: object) {
   const limits = { serverSelectionTimeoutMS: 2000, connectTimeoutMS: 2000, socketTimeoutMS: 30_000 };
   await using client = new MongoClient(url, {
     ...limits,
     ...(tls ? { tlsCAFile: tls.caFile } : {}),
     ...(tls?.clientFile && { tlsCertificateKeyFile: tls.clientFile }),
   });
-  return await client.db('admin').command(what);
+  return await client.db('admin').command(command);
 }

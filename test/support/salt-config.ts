@@ -15,7 +15,7 @@ export type SaltConfig = {
 
 /** Writes the configuration, secret files, states and pillars for one master and its minion. */
 export async function writeConfig({ options, dir, config, ports }: SaltConfig): Promise<void> {
-  const [publish, answers] = ports;
+  const [publishPort, returnPort] = ports;
   const secretFile = (name: string) => path.join(dir, 'secrets', name);
   for (const [name, text] of Object.entries(options.secrets))
     await writePrivate(secretFile(name), `${text}\n`);
@@ -28,10 +28,10 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
   };
   await writeJson(path.join(config, 'master'), {
     ...common,
-    ...folders(dir, 'master'),
+    ...buildPathSettings(dir, 'master'),
     interface: '127.0.0.1',
-    publish_port: publish,
-    ret_port: answers,
+    publish_port: publishPort,
+    ret_port: returnPort,
     auto_accept: true,
     worker_threads: 3,
     file_roots: { base: [path.join(dir, 'states'), guard, ...(options.fileRoots ?? [])] },
@@ -45,11 +45,11 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
   const writeMinion = (id: string, role: string, file: string) =>
     writeJson(file, {
       ...common,
-      ...folders(dir, role),
+      ...buildPathSettings(dir, role),
       id,
       master: '127.0.0.1',
-      master_port: answers,
-      publish_port: publish,
+      master_port: returnPort,
+      publish_port: publishPort,
       mine_enabled: false,
       acceptance_wait_time: 1,
       random_reauth_delay: 1,
@@ -71,7 +71,7 @@ export async function writeConfig({ options, dir, config, ports }: SaltConfig): 
 }
 
 /** Keep these paths short, because they contain Unix sockets. */
-function folders(dir: string, role: string) {
+function buildPathSettings(dir: string, role: string) {
   return {
     // Salt prepends `root_dir` to every path that does not already start with it.
     root_dir: dir,

@@ -69,41 +69,41 @@ export type Salt = AsyncDisposable & {
   stop(): Promise<void>;
 };
 
-type Places = { bin: string; config: string; lib: string; packages: string; ports: [number, number] };
+type SaltLayout = { bin: string; config: string; lib: string; packages: string; ports: [number, number] };
 
 /**
  * Starts a master and a minion, and returns once the minion is accepted and runs jobs. Requires root, because Salt's
  * minion expects to run as root.
  */
 export async function startSalt(options: SaltOptions): Promise<Salt> {
-  await using started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir(`salt${options.version}`)).path;
+  await using startup = new AsyncDisposableStack();
+  const dir = startup.use(await tempDir(`salt${options.version}`)).path;
   const python = await ensureVenv(
     `salt-${options.version}`,
     await readRequirements(path.join(requirements, `requirements-${options.version}.txt`)),
   );
-  const places: Places = {
+  const layout: SaltLayout = {
     bin: path.dirname(python),
     config: path.join(dir, 'etc'),
     lib: path.join(dir, 'lib'),
     packages: path.join(dir, 'packages'),
     ports: [await freePort(), await freePort()],
   };
-  await copyLibrary(places.lib);
-  const moduleFile = await installModule(options, python, dir, places.packages);
-  await writeConfig({ options, dir, ...places });
-  let master = await startMaster(dir, places, true);
-  started.defer(() => endGroup(master));
+  await copyLibrary(layout.lib);
+  const moduleFile = await installModule(options, python, dir, layout.packages);
+  await writeConfig({ options, dir, ...layout });
+  let master = await startMaster(dir, layout, true);
+  startup.defer(() => killProcessGroup(master));
   for (const id of [options.minion, options.otherMinion]) {
     if (id === undefined) continue;
-    const minion = await startMinion(dir, places, id === options.minion ? 'minion' : 'other');
-    started.defer(() => endGroup(minion));
+    const minion = await startMinion(dir, layout, id === options.minion ? 'minion' : 'other');
+    startup.defer(() => killProcessGroup(minion));
   }
   const command = async (program: string, args: readonly string[], library = true) =>
     await call(
-      path.join(places.bin, program),
-      ['-c', places.config, '--out=json', ...args],
-      env(places, library),
+      path.join(layout.bin, program),
+      ['-c', layout.config, '--out=json', ...args],
+      buildEnv(layout, library),
     );
   let hasLibrary = true;
   const salt: Omit<Salt, 'stop' | typeof Symbol.asyncDispose> = {
@@ -117,20 +117,20 @@ export async function startSalt(options: SaltOptions): Promise<Salt> {
     saltCall: (...args) => command('salt-call', ['--retcode-passthrough', ...args]),
     saltRun: (...args) => command('salt-run', args, hasLibrary),
     async restartMaster({ library }) {
-      await endGroup(master);
+      await killProcessGroup(master);
       // The master's children exit after it does, and a new master gives up if a port is taken.
-      for (const port of places.ports) await waitFor('a free port', async () => !(await listens(port)));
+      for (const port of layout.ports) await waitFor('a free port', async () => !(await isListening(port)));
       hasLibrary = library;
-      master = await startMaster(dir, places, library);
+      master = await startMaster(dir, layout, library);
     },
   };
   for (const id of [options.minion, options.otherMinion]) {
     if (id === undefined) continue;
-    const answers = async () => (await salt.saltTo(id, 'test.ping')).code === 0;
-    await waitFor(`the minion ${id} to answer`, answers, { limitMs: 150_000 });
+    const respondsToPing = async () => (await salt.saltTo(id, 'test.ping')).code === 0;
+    await waitFor(`the minion ${id} to answer`, respondsToPing, { limitMs: 150_000 });
   }
-  const owned = started.move();
-  const stop = () => owned.disposeAsync();
+  const resources = startup.move();
+  const stop = () => resources.disposeAsync();
   return { ...salt, stop, [Symbol.asyncDispose]: stop };
 }
 
@@ -177,42 +177,42 @@ async function installModule(
   return path.join(packages, 'colonnade_salt', 'pillar', 'colonnade.py');
 }
 
-function env(places: Places, library: boolean): NodeJS.ProcessEnv {
-  const search = [places.packages, ...(library ? [places.lib] : [])];
+function buildEnv(layout: SaltLayout, library: boolean): NodeJS.ProcessEnv {
+  const search = [layout.packages, ...(library ? [layout.lib] : [])];
   return { ...process.env, PYTHONPATH: search.join(path.delimiter), PYTHONWARNINGS: 'ignore' };
 }
 
-async function startMaster(dir: string, places: Places, library: boolean): Promise<Child> {
+async function startMaster(dir: string, layout: SaltLayout, library: boolean): Promise<Child> {
   const child = await startChild({
-    command: path.join(places.bin, 'salt-master'),
-    args: ['-c', places.config, '-l', 'warning'],
+    command: path.join(layout.bin, 'salt-master'),
+    args: ['-c', layout.config, '-l', 'warning'],
     logFile: path.join(dir, 'master.out'),
-    env: env(places, library),
+    env: buildEnv(layout, library),
   });
   try {
-    const over = () => child.exit !== undefined;
-    await waitFor('salt-master', async () => over() || (await listens(places.ports[1])), {
+    const hasExited = () => child.exit !== undefined;
+    await waitFor('salt-master', async () => hasExited() || (await isListening(layout.ports[1])), {
       limitMs: 180_000,
     });
-    if (!over()) return child;
+    if (!hasExited()) return child;
     throw new Error('salt-master ended');
   } catch (error) {
-    await endGroup(child);
-    const said = await readFile(path.join(dir, 'master.out'), 'utf8');
-    throw new Error(`${(error as Error).message}: ${said.slice(-2_000)}`, { cause: error });
+    await killProcessGroup(child);
+    const output = await readFile(path.join(dir, 'master.out'), 'utf8');
+    throw new Error(`${(error as Error).message}: ${output.slice(-2_000)}`, { cause: error });
   }
 }
 
-async function startMinion(dir: string, places: Places, role: 'minion' | 'other'): Promise<Child> {
+async function startMinion(dir: string, layout: SaltLayout, role: 'minion' | 'other'): Promise<Child> {
   return await startChild({
-    command: path.join(places.bin, 'salt-minion'),
-    args: ['-c', role === 'minion' ? places.config : path.join(places.config, role), '-l', 'warning'],
+    command: path.join(layout.bin, 'salt-minion'),
+    args: ['-c', role === 'minion' ? layout.config : path.join(layout.config, role), '-l', 'warning'],
     logFile: path.join(dir, `${role}.out`),
-    env: env(places, false),
+    env: buildEnv(layout, false),
   });
 }
 
-async function listens(port: number): Promise<boolean> {
+async function isListening(port: number): Promise<boolean> {
   const socket = connect(port, '127.0.0.1');
   try {
     await once(socket, 'connect');
@@ -228,7 +228,7 @@ async function listens(port: number): Promise<boolean> {
  * Kills the whole process group. Salt's daemons have many processes that are slow to exit, and the tests need nothing
  * more from them.
  */
-async function endGroup(child: Child): Promise<void> {
+async function killProcessGroup(child: Child): Promise<void> {
   try {
     process.kill(-child.pid, 'SIGKILL');
   } catch {
@@ -273,12 +273,13 @@ export async function readSaltLogs({ dir }: Pick<Salt, 'dir'>): Promise<string> 
 
 /** Replaces a file's contents with `broken`, and returns a function that restores them. */
 export async function breakFile(file: string, broken: string): Promise<() => Promise<void>> {
-  const whole = await readFile(file);
-  const forget = () => rm(path.join(path.dirname(file), '__pycache__'), { recursive: true, force: true });
+  const original = await readFile(file);
+  const clearBytecode = () =>
+    rm(path.join(path.dirname(file), '__pycache__'), { recursive: true, force: true });
   await writeFile(file, broken);
-  await forget();
+  await clearBytecode();
   return async () => {
-    await writeFile(file, whole);
-    await forget();
+    await writeFile(file, original);
+    await clearBytecode();
   };
 }

@@ -6,7 +6,7 @@ import { ignoreMissing } from '../../packages/service-kit/src/ignore-missing.ts'
  * Returns the forms in which a secret could be stored: verbatim, in base64 at each of three alignments, or
  * JSON-escaped.
  */
-function formsOf(secret: string): readonly string[] {
+function listEncodings(secret: string): readonly string[] {
   const bytes = Buffer.from(secret, 'utf8');
   const base64 = [0, 1, 2].map((shift) => {
     const text = Buffer.concat([Buffer.alloc(shift), bytes]).toString('base64');
@@ -15,9 +15,11 @@ function formsOf(secret: string): readonly string[] {
   });
   const url = base64.map((text) => text.replaceAll('+', '-').replaceAll('/', '_'));
   const escaped = JSON.stringify(secret).slice(1, -1);
-  const ascii = [...escaped].map((c) => (c > '\u007f' ? unicodeEscape(c) : c)).join('');
+  const ascii = [...escaped]
+    .map((character) => (character > '\u007f' ? unicodeEscape(character) : character))
+    .join('');
   return [...new Set([secret, escaped, ascii, bytes.toString('hex'), ...base64, ...url])].filter(
-    (f) => f.length >= 8,
+    (encoding) => encoding.length >= 8,
   );
 }
 
@@ -28,9 +30,9 @@ function unicodeEscape(character: string): string {
 }
 
 /** Returns every trace of a secret in `bytes` as `<place>: <which secret>`, without repeating the secret itself. */
-export function findTraces(place: string, bytes: Buffer, secrets: readonly string[]): string[] {
+export function findTraces(location: string, bytes: Buffer, secrets: readonly string[]): string[] {
   return secrets.flatMap((secret, i) =>
-    formsOf(secret).some((form) => bytes.includes(form)) ? [`${place}: secret ${i}`] : [],
+    listEncodings(secret).some((form) => bytes.includes(form)) ? [`${location}: secret ${i}`] : [],
   );
 }
 
@@ -40,7 +42,7 @@ export async function searchFolder(
   secrets: readonly string[],
 ): Promise<{ files: number; traces: string[] }> {
   let files = 0;
-  const traces: string[] = [];
+  const leaks: string[] = [];
   const entries = await readdir(dir, { withFileTypes: true });
   // The loop also visits the entries that it adds.
   for (const entry of entries) {
@@ -51,7 +53,7 @@ export async function searchFolder(
     const bytes = await readFile(file).catch(() => undefined);
     if (bytes === undefined) continue;
     files += 1;
-    traces.push(...findTraces(file, bytes, secrets));
+    leaks.push(...findTraces(file, bytes, secrets));
   }
-  return { files, traces };
+  return { files, traces: leaks };
 }

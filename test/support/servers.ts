@@ -39,7 +39,7 @@ export async function skipWithout(...names: readonly ServerName[]): Promise<fals
  */
 export async function natsForTests(options: Pick<NatsOptions, 'configText'>): Promise<NatsServer> {
   const { path: binary } = await findForTests('nats');
-  return await inTempDir('nats', (dir) => startNats({ binary, dir, ...options }));
+  return await startInTempDir('nats', (dir) => startNats({ binary, dir, ...options }));
 }
 
 /**
@@ -51,14 +51,14 @@ export async function redisForTests(
 ): Promise<RedisServer> {
   const { path: binary } = await findForTests('redis');
   const { unixSocket, ...rest } = options;
-  return await inTempDir('redis', (dir) => {
+  return await startInTempDir('redis', (dir) => {
     const socket = unixSocket ? { unixSocket: path.join(dir, 'redis.sock') } : {};
     return startRedis({ binary, dir, ...rest, ...socket });
   });
 }
 
 /** Starts a server in a temporary folder that is removed when the server is disposed of. */
-async function inTempDir<T extends AsyncDisposable>(
+async function startInTempDir<T extends AsyncDisposable>(
   label: string,
   start: (dir: string) => Promise<T>,
 ): Promise<T> {

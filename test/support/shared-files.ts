@@ -16,7 +16,7 @@ export async function provisionSharedFiles({ stack }: TestStack, mib: number): P
 
 /** Enrolls a master and returns the token of its new identity. */
 export async function enrolMaster({ api, stack }: TestStack, master: string): Promise<string> {
-  const tokenOf = ({ value }: { value: unknown }) => (value as { token: string }).token;
-  const once = tokenOf(await api.call('POST', `/masters/${master}/enrolments`, {}));
-  return tokenOf(await createApiClient(stack.api.url, once).call('POST', '/identity/enrol'));
+  const getToken = ({ value }: { value: unknown }) => (value as { token: string }).token;
+  const enrollmentToken = getToken(await api.call('POST', `/masters/${master}/enrolments`, {}));
+  return getToken(await createApiClient(stack.api.url, enrollmentToken).call('POST', '/identity/enrol'));
 }

@@ -21,13 +21,13 @@ export function skipWithoutMount(): false | string {
 /** @throws Error if the system does not allow the mount */
 export async function smallDisk(megabytes: number): Promise<SmallDisk> {
   const dir: TempDir = await tempDir('disk');
-  const point = path.join(dir.path, 'mount');
-  await mkdir(point);
-  await run('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m,mode=0700`, 'tmpfs', point]);
+  const mountPoint = path.join(dir.path, 'mount');
+  await mkdir(mountPoint);
+  await run('mount', ['-t', 'tmpfs', '-o', `size=${megabytes}m,mode=0700`, 'tmpfs', mountPoint]);
   const janitor = startJanitor();
-  janitor.defer('umount', '-l', point);
+  janitor.defer('umount', '-l', mountPoint);
   return {
-    path: point,
+    path: mountPoint,
     async [Symbol.asyncDispose]() {
       await janitor[Symbol.asyncDispose]();
       await dir[Symbol.asyncDispose]();

@@ -13,7 +13,7 @@ type Span = {
   attributes: { key: string; value: object }[];
   status: { code?: number };
 };
-type Export = {
+type OtlpExport = {
   resourceSpans: {
     resource: { attributes: { key: string; value: { stringValue?: string } }[] };
     scopeSpans: { spans: Span[] }[];
@@ -42,7 +42,7 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
     if (body === undefined) return;
     bodies.push(body);
     if (request.headers['content-type'] !== 'application/json') return void response.end();
-    for (const { resource, scopeSpans } of (JSON.parse(String(body)) as Export).resourceSpans) {
+    for (const { resource, scopeSpans } of (JSON.parse(String(body)) as OtlpExport).resourceSpans) {
       const service = resource.attributes.find(({ key }) => key === 'service.name')?.value.stringValue;
       for (const span of scopeSpans.flatMap((scope) => scope.spans))
         spans.push({ ...span, name: `${service}: ${span.name}` });
@@ -50,9 +50,9 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
     response.end('{}');
   });
   await once(server.listen(0, host), 'listening');
-  const pathOf = (span: Span): string => {
+  const formatAncestry = (span: Span): string => {
     const parent = spans.find(({ spanId }) => spanId === span.parentSpanId);
-    return parent === undefined ? span.name : `${pathOf(parent)} > ${span.name}`;
+    return parent === undefined ? span.name : `${formatAncestry(parent)} > ${span.name}`;
   };
   return {
     spans,
@@ -66,10 +66,14 @@ export async function startSpanCollector(host = '127.0.0.1'): Promise<SpanCollec
     },
     async untilPath(traceId, pattern) {
       const trace = () => spans.filter((span) => span.traceId === traceId);
-      return await waitFor(String(pattern), async () => trace().find((span) => pattern.test(pathOf(span))), {
-        limitMs: 30_000,
-      }).catch((cause) => {
-        throw new Error(`no ${pattern} among:\n${trace().map(pathOf).join('\n')}`, { cause });
+      return await waitFor(
+        String(pattern),
+        async () => trace().find((span) => pattern.test(formatAncestry(span))),
+        {
+          limitMs: 30_000,
+        },
+      ).catch((cause) => {
+        throw new Error(`no ${pattern} among:\n${trace().map(formatAncestry).join('\n')}`, { cause });
       });
     },
     [Symbol.dispose]: () => server.close().closeAllConnections(),

@@ -35,10 +35,10 @@ export async function stackForTests(
     | 'auditWebhookFile'
   > = {},
 ): Promise<TestStack> {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   try {
-    const dir = owned.use(await tempDir('stack'));
-    const stack = owned.use(
+    const dir = resources.use(await tempDir('stack'));
+    const stack = resources.use(
       await startStack({ dir: dir.path, report: () => {}, syncAlways: false, ...options }),
     );
     const api = createApiClient(stack.api.url, stack.secrets.adminToken);
@@ -51,7 +51,7 @@ export async function stackForTests(
         return credentials;
       },
       bridge: (credentials) =>
-        owned.use(
+        resources.use(
           connectBridge({
             host: stack.redis.host,
             port: stack.redis.port,
@@ -61,10 +61,10 @@ export async function stackForTests(
             token: credentials.token,
           }),
         ),
-      [Symbol.asyncDispose]: () => owned.disposeAsync(),
+      [Symbol.asyncDispose]: () => resources.disposeAsync(),
     };
   } catch (error) {
-    await owned.disposeAsync();
+    await resources.disposeAsync();
     throw error;
   }
 }
@@ -84,9 +84,9 @@ export function writeEstate(api: ApiClient) {
     },
     async minion(master: string, id: string, collections: readonly string[]) {
       const path = `/masters/${master}/minions/${encodeURIComponent(id)}`;
-      const now = await api.send('GET', path);
+      const current = await api.send('GET', path);
       const condition: Record<string, string> =
-        now.status === 200 ? { 'if-match': now.headers.get('etag') ?? '' } : { 'if-none-match': '*' };
+        current.status === 200 ? { 'if-match': current.headers.get('etag') ?? '' } : { 'if-none-match': '*' };
       return plain(
         (await api.call('PUT', path, fromPlain({ collections: [...collections] }), condition)).value,
       );

@@ -10,7 +10,7 @@ export type TerminalEnded = { code: number; output: string; missed: number };
 
 export type RunOptions = { env: NodeJS.ProcessEnv; cwd: string };
 
-const LIMIT_MS = 180_000;
+const TIMEOUT_MS = 180_000;
 
 /**
  * The path of the real interpreter. `python3` may be a version manager's shim, which takes longer to start than Python
@@ -27,7 +27,7 @@ export async function runInPipe(
   { env, cwd, stdin = '' }: RunOptions & { stdin?: string },
 ): Promise<Ended> {
   const [command, ...args] = argv;
-  const child = spawn(command, args, { env, cwd, stdio: 'pipe', timeout: LIMIT_MS });
+  const child = spawn(command, args, { env, cwd, stdio: 'pipe', timeout: TIMEOUT_MS });
   // A command may exit without reading its input.
   child.stdin.on('error', () => {});
   child.stdin.end(stdin);
@@ -48,7 +48,7 @@ export async function runInTerminal(
   options: RunOptions & { columns?: number; steps?: readonly { expect: string; send: string }[] },
 ): Promise<TerminalEnded> {
   const { env, cwd, columns = 200, steps = [] } = options;
-  const job = { argv, env, cwd, columns, steps, timeout_s: LIMIT_MS / 2000 };
+  const job = { argv, env, cwd, columns, steps, timeout_s: TIMEOUT_MS / 2000 };
   const script = path.join(import.meta.dirname, 'pseudo_terminal.py');
   python ??= execFileSync('python3', ['-c', 'import sys; print(sys.executable)'], {
     encoding: 'utf8',

@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import { isShown } from './transcript.ts';
 
 test('times, IDs and column widths may differ from the page', () => {
-  const shown = 'motd  2026-01-31T12:00:00.000Z  0198f2d4-0000-7000-8000-000000000001\n';
-  assert.ok(isShown(shown, 'motd 2027-02-01T01:02:03.456Z 0199aaaa-1111-7222-8333-444444444444\n'));
+  const expected = 'motd  2026-01-31T12:00:00.000Z  0198f2d4-0000-7000-8000-000000000001\n';
+  assert.ok(isShown(expected, 'motd 2027-02-01T01:02:03.456Z 0199aaaa-1111-7222-8333-444444444444\n'));
 });
 
 test('an ellipsis matches the rest of a line, or whole lines', () => {

@@ -26,9 +26,9 @@ const STEP = /^\$ (.*<<'?END'?\n[\s\S]*?\nEND|(?:.*[\\|]\n)*.*)\n((?:(?!\$ ).*\n
  * These read-only commands show the results of background work. They are retried, because a test is faster than a
  * person.
  */
-const CATCHES_UP =
+const RETRIED_COMMANDS =
   /^colonnade (?:audit (?:find|verify)|exposure|generation (?:list|get)|minion diff|health|status)|test\.ping|pillar\.get/u;
-const PATIENCE_MS = 120_000;
+const RETRY_TIMEOUT_MS = 120_000;
 /** One call of the CLI, whose three streams all belong to the terminal. */
 const PLAIN_CALL = /^colonnade (?!--version)[^|<>&;(`\n]*$/u;
 const COLUMNS = 120;
@@ -48,11 +48,12 @@ const VARYING: readonly (readonly [RegExp, string])[] = [
   [/^ | $/gmu, ''],
 ];
 
-const normalize = (text: string) => VARYING.reduce((now, [varies, name]) => now.replace(varies, name), text);
+const normalize = (text: string) =>
+  VARYING.reduce((current, [pattern, name]) => current.replace(pattern, name), text);
 
-/** In `shown`, `…` matches any text within a line, and a line with only `…` matches any number of lines. */
-export function isShown(shown: string, output: string): boolean {
-  const lines = normalize(shown).match(/.*\n/gu) ?? [];
+/** In `expected`, `…` matches any text within a line, and a line with only `…` matches any number of lines. */
+export function isShown(expected: string, output: string): boolean {
+  const lines = normalize(expected).match(/.*\n/gu) ?? [];
   const pattern = lines.map((line) => {
     if (line === '…\n') return '(?:.*\\n)*';
     return line.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&').replaceAll('…', '.*');
@@ -86,37 +87,41 @@ function openTerminal({ env, cwd, forward }: Reader, stateFile: string): Run {
  * and may fail only if the page shows its error or continues with `echo $?`.
  * With `COLONNADE_WRITE_PAGES=1`, output that differs is written into the page.
  */
-export async function followPage(page: string, reader: Reader): Promise<void> {
+export async function followPage(page: string, options: Reader): Promise<void> {
   const file = path.join(import.meta.dirname, '..', '..', 'docs', page);
-  const writes = process.env.COLONNADE_WRITE_PAGES === '1';
+  const shouldUpdatePage = process.env.COLONNADE_WRITE_PAGES === '1';
   await using dir = await tempDir('page');
   const stateFile = path.join(dir.path, 'state');
   await writeFile(stateFile, '');
-  const type = openTerminal(reader, stateFile);
-  const run: Run = (command) => reader.adapt?.(command, type) ?? type(command);
+  const runInSession = openTerminal(options, stateFile);
+  const run: Run = (command) => options.adapt?.(command, runInSession) ?? runInSession(command);
 
-  async function followSteps(block: string): Promise<string> {
+  async function runSteps(block: string): Promise<string> {
     const steps = [...block.matchAll(STEP)];
     assert.equal(steps.map(([text]) => text).join(''), block, `${page}: a block must begin with "$ "`);
-    let written = '';
-    for (const [index, [, command = '', shown = '']] of steps.entries()) {
-      const giveUpAt = Date.now() + (!CATCHES_UP.test(command) ? 0 : writes ? 3000 : PATIENCE_MS);
+    let updatedBlock = '';
+    for (const [index, [, command = '', expected = '']] of steps.entries()) {
+      const deadline =
+        Date.now() + (!RETRIED_COMMANDS.test(command) ? 0 : shouldUpdatePage ? 3000 : RETRY_TIMEOUT_MS);
       let { code, output } = await run(command);
-      while (!isShown(shown, output) && Date.now() < giveUpAt) {
+      while (!isShown(expected, output) && Date.now() < deadline) {
         await setTimeout(250);
         ({ code, output } = await run(command));
       }
-      const kept = writes && !isShown(shown, output) ? output : shown;
-      const said = `${page}: $ ${command}\nprinted, with exit code ${code}:\n${output}`;
-      assert.ok(isShown(kept, output), `${said}\nThe page shows:\n${shown}`);
-      assert.ok(code === 0 || /^colonnade: /mu.test(kept) || steps[index + 1]?.[1] === 'echo $?', said);
-      written += `$ ${command}\n${kept}`;
+      const pageOutput = shouldUpdatePage && !isShown(expected, output) ? output : expected;
+      const message = `${page}: $ ${command}\nprinted, with exit code ${code}:\n${output}`;
+      assert.ok(isShown(pageOutput, output), `${message}\nThe page shows:\n${expected}`);
+      assert.ok(
+        code === 0 || /^colonnade: /mu.test(pageOutput) || steps[index + 1]?.[1] === 'echo $?',
+        message,
+      );
+      updatedBlock += `$ ${command}\n${pageOutput}`;
     }
-    return written;
+    return updatedBlock;
   }
 
   let text = await readFile(file, 'utf8');
-  const end = reader.above === undefined ? undefined : text.indexOf(reader.above);
+  const end = options.above === undefined ? undefined : text.indexOf(options.above);
   const blocks = [...text.slice(0, end).matchAll(BLOCK)];
   assert.ok(blocks.length > 0, `${page} has no example`);
   let growth = 0;
@@ -126,11 +131,11 @@ export async function followPage(page: string, reader: Reader): Promise<void> {
       assert.equal(code, 0, `${page}:\n${block}\n${output}`);
       continue;
     }
-    const written = await followSteps(block);
-    if (written === block) continue;
+    const updatedBlock = await runSteps(block);
+    if (updatedBlock === block) continue;
     const start = index + growth + '```console\n'.length;
-    text = text.slice(0, start) + written + text.slice(start + block.length);
-    growth += written.length - block.length;
+    text = text.slice(0, start) + updatedBlock + text.slice(start + block.length);
+    growth += updatedBlock.length - block.length;
     await writeFile(file, text);
   }
 }

@@ -16,25 +16,25 @@ export type WaitOptions = {
  * @throws Error that says what was awaited, for how long, and the result of the last attempt
  */
 export async function waitFor<T>(
-  what: string,
+  description: string,
   condition: () => T | Promise<T>,
   { limitMs = 30_000, everyMs }: WaitOptions = {},
 ): Promise<NonNullable<T>> {
   const start = Date.now();
   const deadline = start + limitMs;
-  let last = 'nothing';
+  let lastResult = 'nothing';
   let cause: unknown;
   do {
     try {
       const result = await condition();
       if (result) return result;
-      last = inspect(result, { depth: 3 });
+      lastResult = inspect(result, { depth: 3 });
       cause = undefined;
     } catch (error) {
-      last = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
+      lastResult = error instanceof Error ? `${error.name}: ${error.message}` : inspect(error);
       cause = error;
     }
     await delay(everyMs ?? Math.min(200, Math.max(25, (Date.now() - start) / 20)));
   } while (Date.now() < deadline);
-  throw new Error(`waited ${limitMs} ms for ${what}; the last look gave ${last}`, { cause });
+  throw new Error(`waited ${limitMs} ms for ${description}; the last look gave ${lastResult}`, { cause });
 }

@@ -19,15 +19,15 @@ async function main(): Promise<void> {
   const [minionId] = positionals;
   if (minionId === undefined) throw new Error(USAGE);
   await using bridge = await connectAsMaster('data');
-  const ask = async (): Promise<string> => {
+  const requestPillar = async (): Promise<string> => {
     const reply = await bridge.ask({ minionId, pillarenv: values.pillarenv });
     if (!reply.ok) throw new Error(`${reply.error.code}: ${reply.error.message}`);
     return Object.entries(reply.pillar as Record<string, Value>)
       .map(([name, value]) => `${name.padEnd(19)} ${orderedText(value)}`)
       .join('\n');
   };
-  if (values.repeat) await repeat(ask);
-  else console.log(await ask());
+  if (values.repeat) await repeat(requestPillar);
+  else console.log(await requestPillar());
 }
 
 async function connectAsMaster(data: string) {
@@ -47,21 +47,21 @@ async function connectAsMaster(data: string) {
 }
 
 /** Asks until a signal arrives, and once more afterward. @throws Error if a request fails or the pillar changes */
-async function repeat(ask: () => Promise<string>): Promise<void> {
+async function repeat(requestPillar: () => Promise<string>): Promise<void> {
   let isStopping = false;
   for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => (isStopping = true));
-  const first = await ask();
+  const first = await requestPillar();
   console.log('requesting the pillar until stopped');
   let count = 1;
   for (let isLast = false; !isLast; count += 1) {
     await delay(PAUSE_MS);
     isLast = isStopping;
-    if ((await ask()) !== first) throw new Error(`the pillar changed after ${count} requests`);
+    if ((await requestPillar()) !== first) throw new Error(`the pillar changed after ${count} requests`);
   }
   console.log(`all ${count} requests returned the same pillar`);
 }
 
-await main().catch((thrown: unknown) => {
-  console.error(`ask-pillar: ${messageOf(thrown)}`);
+await main().catch((error: unknown) => {
+  console.error(`ask-pillar: ${messageOf(error)}`);
   process.exitCode = 1;
 });

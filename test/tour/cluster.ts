@@ -24,15 +24,15 @@ export async function startCluster(dir: string, narrator: Narrator): Promise<Clu
     return kubectl;
   }
   narrator.say('First it starts a Kubernetes API server for the last step.');
-  await using starting = new AsyncDisposableStack();
-  const kube = starting.use(await startKube());
+  await using startup = new AsyncDisposableStack();
+  const kube = startup.use(await startKube());
   const kubeconfig = path.join(dir, 'cluster.kubeconfig');
   const server = { server: kube.url, 'certificate-authority-data': Buffer.from(kube.ca).toString('base64') };
   await rename(await writeKubeconfig(dir, server, { token: 'admin-token' }), kubeconfig);
   const options = { cwd: MANIFESTS, env: { HOME: dir, KUBECONFIG: kubeconfig } };
   await runCommand(kubectl, ['apply', '-f', 'namespace.yaml', '-f', 'crd.yaml'], options);
   await runCommand(kubectl, ['wait', '--for=condition=Established', '-f', 'crd.yaml'], options);
-  starting.move();
+  startup.move();
   return { ...kube, kubectl, kubeconfig };
 }
 
@@ -44,6 +44,8 @@ async function findPrograms(): Promise<string> {
   const missing = [apiserver, etcd].find((program) => !existsSync(program));
   if (missing !== undefined)
     throw new Error(`${missing} does not exist. Install it there, or unset KUBEBUILDER_ASSETS.`);
-  const alongside = path.join(path.dirname(apiserver), 'kubectl');
-  return existsSync(alongside) ? alongside : path.join(await installFromConda('kubectl'), 'kubectl');
+  const siblingKubectl = path.join(path.dirname(apiserver), 'kubectl');
+  return existsSync(siblingKubectl)
+    ? siblingKubectl
+    : path.join(await installFromConda('kubectl'), 'kubectl');
 }

@@ -30,7 +30,7 @@ const SETTINGS = new Set<string>(Object.values(SETTING_NAMES).flat());
 
 /** Fills the empty folder `dir` with the example programs, and runs `colonnade start` in it. */
 export async function install(dir: string, narrator: Narrator, signal: AbortSignal): Promise<Installation> {
-  await using started = new AsyncDisposableStack();
+  await using startup = new AsyncDisposableStack();
   narrator.heading('Setting up');
   narrator.say(`The tour runs in ${dir}, with a copy of the programs in docs/examples/tour.`);
   await cp(path.join(ROOT, 'docs/examples/tour'), dir, { recursive: true });
@@ -45,7 +45,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
 
   const cluster = await startCluster(dir, narrator);
   const hasCluster = !(cluster instanceof MissingProgram);
-  if (hasCluster) await symlink(started.use(cluster).kubectl, path.join(bin, 'kubectl'));
+  if (hasCluster) await symlink(startup.use(cluster).kubectl, path.join(bin, 'kubectl'));
 
   // Commands inherit almost nothing, so that a profile or kubeconfig of the user can't send them to a real server.
   const env: NodeJS.ProcessEnv = {
@@ -62,10 +62,10 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
     await writeKubeconfig(dir, { server: `http://127.0.0.1:${port}` }),
     path.join(dir, 'webhook.kubeconfig'),
   );
-  started.use(await shell.background(`node audit-receiver.mjs ${port} > webhook.log`, 'listening'));
+  startup.use(await shell.background(`node audit-receiver.mjs ${port} > webhook.log`, 'listening'));
   // The installers need the user's environment, but the services must not pick up settings from it.
   const inherited = Object.entries(process.env).filter(([name]) => !SETTINGS.has(name));
-  const colonnade = started.use(
+  const colonnade = startup.use(
     await shell.background(startCommand(hasCluster), 'Ctrl-C stops everything', {
       ...Object.fromEntries(inherited),
       PATH: env.PATH,
@@ -85,7 +85,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
   const token = await readFile(String(env.COLONNADE_TOKEN_FILE), 'utf8');
   const api = createApiClient(String(env.COLONNADE_URL), token.trim());
   const consoleLink = capture(output, /(http:\S+\/console\/#\S+)/u).replace(/#[^?]*/u, '#/system');
-  const running = started.move();
+  const resources = startup.move();
   return {
     dir,
     narrator,
@@ -96,7 +96,7 @@ export async function install(dir: string, narrator: Narrator, signal: AbortSign
     colonnade,
     consoleLink,
     envFile,
-    [Symbol.asyncDispose]: () => running.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
@@ -108,8 +108,8 @@ function startCommand(hasCluster: boolean): string {
   ].join(' \\\n    ');
 }
 
-async function writeCommand(bin: string, name: string, words: readonly string[]): Promise<void> {
-  await writeFile(path.join(bin, name), `#!/bin/sh\nexec ${words.map(quote).join(' ')} "$@"\n`, {
+async function writeCommand(bin: string, name: string, argv: readonly string[]): Promise<void> {
+  await writeFile(path.join(bin, name), `#!/bin/sh\nexec ${argv.map(quote).join(' ')} "$@"\n`, {
     mode: 0o755,
   });
 }

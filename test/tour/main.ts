@@ -43,9 +43,9 @@ async function main(): Promise<number> {
   process.stdout.on('error', () => stop.abort());
 
   const dir = await tempDir('tour');
-  const code = await tour(dir.path, options.keep, stop.signal).catch((thrown: unknown) => {
+  const code = await runTour(dir.path, options.keep, stop.signal).catch((error: unknown) => {
     if (stop.signal.aborted) return EXIT.interrupted;
-    narrator.say(`The tour failed: ${messageOf(thrown)}`);
+    narrator.say(`The tour failed: ${messageOf(error)}`);
     return EXIT.failed;
   });
   if (code === EXIT.failed)
@@ -58,8 +58,8 @@ function readOptions(): { keep: boolean; help: boolean } | undefined {
   const flag = { type: 'boolean', default: false } as const;
   try {
     return parseArgs({ options: { keep: flag, help: { ...flag, short: 'h' } } }).values;
-  } catch (thrown) {
-    process.stderr.write(`${messageOf(thrown)}\n\n${USAGE}`);
+  } catch (error) {
+    process.stderr.write(`${messageOf(error)}\n\n${USAGE}`);
     return undefined;
   }
 }
@@ -70,13 +70,13 @@ async function installServers(): Promise<boolean> {
   try {
     await findServers({ nats: NATS, redis: REDIS }, { report });
     return true;
-  } catch (thrown) {
-    report(messageOf(thrown));
+  } catch (error) {
+    report(messageOf(error));
     return false;
   }
 }
 
-async function tour(dir: string, keep: boolean, signal: AbortSignal): Promise<number> {
+async function runTour(dir: string, keep: boolean, signal: AbortSignal): Promise<number> {
   await using installation = await install(dir, narrator, signal);
   const outcomes = await runSteps(STEPS, installation, signal);
   if (!keep && !signal.aborted && !hasFailed(outcomes))

@@ -10,13 +10,16 @@ import { createShell, type Shell } from './shell.ts';
 type Run = (shell: Shell, stop: AbortController) => Promise<unknown>;
 
 /** Runs a tour of three steps, with `run` as the second. */
-async function tourWith(run: Run) {
+async function runTourWith(run: Run) {
   await using dir = await tempDir('steps');
   const [stream, stop] = [new PassThrough(), new AbortController()];
   const narrator = createNarrator(stream);
   const shell = await createShell({ dir: dir.path, env: process.env, narrator, signal: stop.signal });
   const runs: Run[] = [() => shell.run('echo first', 'first'), run, () => shell.run('echo last', 'last')];
-  const steps = runs.map((one) => ({ title: 'step', run: async () => void (await one(shell, stop)) }));
+  const steps = runs.map((runStep) => ({
+    title: 'step',
+    run: async () => void (await runStep(shell, stop)),
+  }));
   const outcomes = await runSteps(steps, { narrator }, stop.signal);
   return { outcomes, results: outcomes.map(({ result }) => result), printed: await text(stream.end()) };
 }
@@ -32,7 +35,7 @@ const FAILURES: [string, Run, string][] = [
 
 for (const [name, run, reason] of FAILURES) {
   test(`${name} fails the tour`, async () => {
-    const { outcomes, results, printed } = await tourWith(run);
+    const { outcomes, results, printed } = await runTourWith(run);
     assert.deepEqual(results, ['shown', 'FAILED', 'not run']);
     assert.equal(hasFailed(outcomes), true);
     assert.ok(summarize(outcomes).includes(reason), summarize(outcomes));
@@ -41,7 +44,7 @@ for (const [name, run, reason] of FAILURES) {
 }
 
 test('a missing program skips only its step, and the summary says what to install', async () => {
-  const { outcomes, results, printed } = await tourWith(() =>
+  const { outcomes, results, printed } = await runTourWith(() =>
     Promise.reject(new MissingProgram('Install etcd.')),
   );
   assert.deepEqual(results, ['shown', 'skipped', 'shown']);
@@ -51,7 +54,7 @@ test('a missing program skips only its step, and the summary says what to instal
 });
 
 test('an interruption ends the running command, and is not reported as a failure', async () => {
-  const { results } = await tourWith(async (shell, stop) => {
+  const { results } = await runTourWith(async (shell, stop) => {
     await Promise.all([
       shell.run('touch started; exec sleep 600'),
       shell.run('until [ -f started ]; do sleep 0.05; done').then(() => stop.abort()),

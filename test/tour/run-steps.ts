@@ -28,10 +28,10 @@ export async function runSteps<Context extends { narrator: Narrator }>(
     try {
       await step.run(context);
       outcomes.push({ title, result: 'shown' });
-    } catch (thrown) {
-      const reason = messageOf(thrown);
+    } catch (error) {
+      const reason = messageOf(error);
       if (signal.aborted) outcomes.push({ title, result: 'not run', reason: 'interrupted' });
-      else if (thrown instanceof MissingProgram) {
+      else if (error instanceof MissingProgram) {
         context.narrator.say(`Skipped: ${reason}`);
         outcomes.push({ title, result: 'skipped', reason });
       } else outcomes.push({ title, result: 'FAILED', reason });
@@ -53,6 +53,6 @@ export function summarize(outcomes: readonly Outcome[]): string {
     .join('\n');
 }
 
-export function messageOf(thrown: unknown): string {
-  return thrown instanceof Error ? thrown.message : String(thrown);
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

@@ -34,13 +34,13 @@ export type Shell = {
   /** Starts a command, and returns once its output has `ready`. @throws Error if it exits before then */
   background(command: string, ready: Expected, env?: NodeJS.ProcessEnv): Promise<Background>;
   /** Waits for work that a service does in the background. @throws Error if it takes too long */
-  until(what: string, condition: () => Promise<boolean>, limitMs?: number): Promise<void>;
+  until(description: string, condition: () => Promise<boolean>, limitMs?: number): Promise<void>;
 };
 
 type Expected = string | RegExp;
 
-const LIMIT_MS = 120_000;
-const START_LIMIT_MS = 20 * 60_000;
+const TIMEOUT_MS = 120_000;
+const START_TIMEOUT_MS = 20 * 60_000;
 const STOP_GRACE_MS = 30_000;
 /** The variable assignments in front of a command, which can't come after `exec`. */
 const ASSIGNMENTS = /^(?:\w+=\S*\s+(?:\\\s+)?)*/u;
@@ -58,8 +58,8 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     return { child, output: async () => stripVTControlCharacters(await readFile(logFile, 'utf8')) };
   };
 
-  const until: Shell['until'] = async (what, condition, limitMs = LIMIT_MS) => {
-    await waitFor(what, async () => signal.aborted || (await condition()), { limitMs, everyMs: 100 });
+  const waitUntil: Shell['until'] = async (description, condition, limitMs = TIMEOUT_MS) => {
+    await waitFor(description, async () => signal.aborted || (await condition()), { limitMs, everyMs: 100 });
     signal.throwIfAborted();
   };
 
@@ -67,14 +67,14 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     narrator.command(command);
     const { child, output } = await launch(command, env);
     await using _child = child;
-    await until(`"${command}" to finish`, async () => child.exit !== undefined);
+    await waitUntil(`"${command}" to finish`, async () => child.exit !== undefined);
     const text = await output();
     narrator.output(text);
     const { code, signal: killedBy } = await child.exited;
     if (mustSucceed && code !== 0)
       throw new Error(`"${command}" ended with ${killedBy ?? `exit code ${code}`}`);
     if (!mustSucceed && code === 0) throw new Error(`"${command}" succeeded, but should have been refused`);
-    for (const one of expected) check(command, text, one);
+    for (const pattern of expected) assertOutput(command, text, pattern);
     return text;
   };
 
@@ -82,25 +82,25 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     narrator.command(`${command} &`);
     // Replace the shell, so that signals reach the program.
     const { child, output } = await launch(command.replace(ASSIGNMENTS, '$&exec '), childEnv);
-    await using starting = new AsyncDisposableStack();
-    starting.defer(async () => void (await child.stop(STOP_GRACE_MS)));
-    const hasStarted = async () => child.exit !== undefined || has(await output(), ready);
-    await until(`"${command}" to start`, hasStarted, START_LIMIT_MS);
+    await using startup = new AsyncDisposableStack();
+    startup.defer(async () => void (await child.stop(STOP_GRACE_MS)));
+    const hasStarted = async () => child.exit !== undefined || matchesOutput(await output(), ready);
+    await waitUntil(`"${command}" to start`, hasStarted, START_TIMEOUT_MS);
     if (child.exit !== undefined) {
       narrator.output(await output());
       throw new Error(`"${command}" ended early`);
     }
-    const running = starting.move();
+    const resources = startup.move();
     return {
       exited: child.exited,
       output,
       async kill(expected) {
         narrator.command('kill $!');
-        await running.disposeAsync();
+        await resources.disposeAsync();
         narrator.output(await output());
-        check(command, await output(), expected);
+        assertOutput(command, await output(), expected);
       },
-      [Symbol.asyncDispose]: () => running.disposeAsync(),
+      [Symbol.asyncDispose]: () => resources.disposeAsync(),
     };
   };
 
@@ -108,7 +108,7 @@ export async function createShell({ dir, env, narrator, signal }: ShellOptions):
     run: (command, ...expected) => run(command, true, expected),
     refuse: (command, ...expected) => run(command, false, expected),
     background,
-    until,
+    until: waitUntil,
   };
 }
 
@@ -119,10 +119,10 @@ export function capture(output: string, pattern: RegExp): string {
   return found;
 }
 
-function has(output: string, expected: Expected): boolean {
+function matchesOutput(output: string, expected: Expected): boolean {
   return typeof expected === 'string' ? output.includes(expected) : expected.test(output);
 }
 
-function check(command: string, output: string, expected: Expected): void {
-  if (!has(output, expected)) throw new Error(`the output of "${command}" lacks ${expected}`);
+function assertOutput(command: string, output: string, expected: Expected): void {
+  if (!matchesOutput(output, expected)) throw new Error(`the output of "${command}" lacks ${expected}`);
 }

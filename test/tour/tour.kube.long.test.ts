@@ -15,11 +15,11 @@ const ROOT = path.join(import.meta.dirname, '../..');
 
 /** Runs `npm run tour` with a temporary folder of its own, by which its files and processes can be recognized. */
 async function startTour(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
-  const owned = new AsyncDisposableStack();
-  const dir = owned.use(await tempDir('t')).path;
+  const resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('t')).path;
   const [logFile, TMPDIR] = [path.join(dir, 'output'), path.join(dir, 'tmp')];
   await mkdir(TMPDIR);
-  const child = owned.use(
+  const child = resources.use(
     await startChild({
       command: 'npm',
       args: ['run', '--silent', 'tour', '--', ...args],
@@ -42,34 +42,34 @@ async function startTour(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     /** @returns the exit code, and the names of the tour's remaining folders */
     async untilGone() {
       const { code } = await child.exited;
-      await waitFor('all of its processes to exit', async () => (await processesIn(TMPDIR)).length === 0);
+      await waitFor('all of its processes to exit', async () => (await listProcessesIn(TMPDIR)).length === 0);
       return { code, left: (await readdir(TMPDIR)).filter((name) => name.startsWith('colonnade-')) };
     },
-    processes: () => processesIn(TMPDIR),
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    processes: () => listProcessesIn(TMPDIR),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
 /** Lists the processes that work in a folder or name it in their arguments. Needs Linux. */
-async function processesIn(dir: string): Promise<string[]> {
-  const found: string[] = [];
+async function listProcessesIn(dir: string): Promise<string[]> {
+  const processes: string[] = [];
   for (const pid of (await readdir('/proc')).filter((name) => /^\d+$/u.test(name))) {
     // A process may exit at any moment.
     const reads = [readFile(`/proc/${pid}/cmdline`, 'utf8'), readlink(`/proc/${pid}/cwd`)];
     const description = (await Promise.all(reads.map((read) => read.catch(() => '')))).join(' ');
-    if (description.includes(dir)) found.push(description);
+    if (description.includes(dir)) processes.push(description);
   }
-  return found;
+  return processes;
 }
 
-function resultsOf(output: string): string[] {
+function parseStepResults(output: string): string[] {
   return Array.from(
     output.matchAll(/^ {2}(shown|skipped|FAILED|not run) +\d\. /gmu),
     ([, result = '']) => result,
   );
 }
 
-const shown = (count: number) => Array.from({ length: count }, () => 'shown');
+const repeatShown = (count: number) => Array.from({ length: count }, () => 'shown');
 const skip = process.platform === 'linux' ? await skipWithoutKube() : 'needs /proc';
 
 test('the tour shows all six services, and --keep leaves them running until Ctrl-C', { skip }, async () => {
@@ -79,11 +79,11 @@ test('the tour shows all six services, and --keep leaves them running until Ctrl
     COLONNADE_TOKEN: 'other',
   });
   const output = await tour.untilPrinted('deletes the folder');
-  assert.deepEqual(resultsOf(output), shown(6), output);
+  assert.deepEqual(parseStepResults(output), repeatShown(6), output);
 
   const page = await fetch(capture(output, /^ {2}(http:\S+\?code=\w+)$/mu));
   assert.match(await page.text(), /<title>Colonnade/u);
-  const printed = [
+  const commandPatterns = [
     /\$ (\. \/\S+tour\.env)/u,
     /\$ (node publish-event.*42.*)/u,
     /\$ (node receive-event.*)/u,
@@ -91,7 +91,7 @@ test('the tour shows all six services, and --keep leaves them running until Ctrl
     /\$ (colonnade events receive.*)/u,
     /\$ (colonnade events dead.*)/u,
   ];
-  const script = printed.map((pattern) => capture(output, pattern)).join('\n');
+  const script = commandPatterns.map((pattern) => capture(output, pattern)).join('\n');
   const { stdout } = await promisify(execFile)('/bin/sh', ['-ec', script], {
     env: { PATH: process.env.PATH },
   });
@@ -108,7 +108,7 @@ soakTest('without Kubernetes, the tour says what to install and shows the other 
   await using empty = await tempDir('assets');
   await using tour = await startTour([], { KUBEBUILDER_ASSETS: empty.path });
   assert.deepEqual(await tour.untilGone(), { code: 0, left: [] }, await tour.output());
-  assert.deepEqual(resultsOf(await tour.output()), [...shown(5), 'skipped']);
+  assert.deepEqual(parseStepResults(await tour.output()), [...repeatShown(5), 'skipped']);
   assert.match(await tour.output(), /kube-apiserver does not exist\. Install it there.*\n$/u);
 });
 
@@ -125,5 +125,5 @@ soakTest('a step that fails makes the tour exit with 1, stop everything and keep
   const dir = capture(await tour.untilPrinted('colonnade start'), /runs in\s(\S+),/u);
   await rm(path.join(dir, 'deploy.schema.json'));
   assert.deepEqual(await tour.untilGone(), { code: 1, left: [path.basename(dir)] });
-  assert.deepEqual(resultsOf(await tour.output()).slice(0, 2), ['FAILED', 'not run']);
+  assert.deepEqual(parseStepResults(await tour.output()).slice(0, 2), ['FAILED', 'not run']);
 });

@@ -8,17 +8,17 @@ import { waitFor } from '../support/wait-for.ts';
 
 /**
  * Requests a pillar over Redis. It keeps trying, because a new master's Redis user takes a moment to appear.
- * @param saved the folder from `master create --save`, named after the master
+ * @param credentialsDir the folder from `master create --save`, named after the master
  */
-export async function askPillar(saved: string, port: number, minionId: string): Promise<Value> {
-  const read = async (name: string) => (await readFile(path.join(saved, name), 'utf8')).trim();
-  const master = path.basename(saved);
+export async function askPillar(credentialsDir: string, port: number, minionId: string): Promise<Value> {
+  const read = async (name: string) => (await readFile(path.join(credentialsDir, name), 'utf8')).trim();
+  const master = path.basename(credentialsDir);
   const login = { username: masterRedisUser(master), password: await read('redis-password') };
   const token = await read('token');
-  const ask = async () => {
+  const attempt = async () => {
     await using bridge = connectBridge({ host: '127.0.0.1', port, ...login, master, token });
     const reply = await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: LIMITS.bridgeTtlMaxMs });
     return reply.ok ? (reply.pillar as Value) : assert.fail(reply.error.message);
   };
-  return await waitFor(`the pillar of ${minionId}`, ask, { limitMs: 120_000, everyMs: 500 });
+  return await waitFor(`the pillar of ${minionId}`, attempt, { limitMs: 120_000, everyMs: 500 });
 }

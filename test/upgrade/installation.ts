@@ -26,8 +26,10 @@ export async function startInstallation(
   owner: AsyncDisposableStack,
 ) {
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
-  const nats = owner.use(await natsForTests({ configText: await natsConfigOf(release, secrets) }));
-  const redis = owner.use(await redisForTests({ aclUsers: [await mergerAclOf(release, secrets)] }));
+  const nats = owner.use(await natsForTests({ configText: await renderReleaseNatsConfig(release, secrets) }));
+  const redis = owner.use(
+    await redisForTests({ aclUsers: [await renderReleaseMergerAcl(release, secrets)] }),
+  );
   await provision(release, secrets, { NATS_URL: nats.url, EVENTS_MAX_MIB: '64', AUDIT_MAX_MIB: '256' });
   const links = path.join(dir, 'current');
   const program = (name: string) => path.join(links, name);
@@ -41,13 +43,15 @@ export async function startInstallation(
   // A busy machine must not look like a failed upgrade.
   const env = { NATS_URL: nats.url, REDIS_URL: redis.url, STORE_URL: storeUrl, REQUEST_BUDGET_MS: '30000' };
   const { replicas, auditLog } = await startReplicas({ dir, secrets, program, env: () => env }, owner);
-  const clientOf = (id: string) => createApiClient(replicas.get(id)?.url ?? '', secrets.adminToken);
-  const balancer = createBalancer(new Map(['pillar-api-1', 'pillar-api-2'].map((id) => [id, clientOf(id)])));
+  const createClient = (id: string) => createApiClient(replicas.get(id)?.url ?? '', secrets.adminToken);
+  const balancer = createBalancer(
+    new Map(['pillar-api-1', 'pillar-api-2'].map((id) => [id, createClient(id)])),
+  );
   const system: Observed = {
     auditLog,
     api: balancer,
-    directApi: clientOf('pillar-api-1'),
-    witness: owner.adopt(await connectWitness(nats.url), (one) => one.close()),
+    directApi: createClient('pillar-api-1'),
+    witness: owner.adopt(await connectWitness(nats.url), (connection) => connection.close()),
     folders: ['logs', 'audit', 'hooks', 'kms'].map((name) => path.join(dir, name)),
     async addMaster(id) {
       const credentials = await registerMaster(system.directApi, id, []);
@@ -63,14 +67,17 @@ export async function startInstallation(
     replicas,
     redis,
     balancer,
-    clientOf,
+    clientOf: createClient,
     upgradeNats: () => upgradeNats(nats, secrets),
     select,
   };
 }
 
 async function upgradeNats(nats: NatsServer, secrets: InstallationSecrets): Promise<void> {
-  await writeFile(path.join(path.dirname(nats.logFile), 'nats.conf'), await natsConfigOf(CHECKOUT, secrets));
+  await writeFile(
+    path.join(path.dirname(nats.logFile), 'nats.conf'),
+    await renderReleaseNatsConfig(CHECKOUT, secrets),
+  );
   await nats.kill('SIGHUP');
   const isReloaded = async () =>
     (await readFile(nats.logFile, 'utf8')).includes('Reloaded server configuration');
@@ -78,7 +85,7 @@ async function upgradeNats(nats: NatsServer, secrets: InstallationSecrets): Prom
   await provision(CHECKOUT, secrets, { NATS_URL: nats.url });
 }
 
-async function natsConfigOf(root: string, secrets: InstallationSecrets): Promise<string> {
+async function renderReleaseNatsConfig(root: string, secrets: InstallationSecrets): Promise<string> {
   const bus: { renderNatsConfig: typeof renderNatsConfig } = await import(
     path.join(root, 'packages/bus/src/index.ts')
   );
@@ -86,7 +93,7 @@ async function natsConfigOf(root: string, secrets: InstallationSecrets): Promise
   return withWitness(bus.renderNatsConfig({ ...options, publicKeys: publicKeysOf(secrets.busNkeys) }));
 }
 
-async function mergerAclOf(root: string, secrets: InstallationSecrets): Promise<string> {
+async function renderReleaseMergerAcl(root: string, secrets: InstallationSecrets): Promise<string> {
   const contracts: { mergerAclRules: typeof mergerAclRules } = await import(
     path.join(root, 'packages/contracts/src/index.ts')
   );

@@ -18,14 +18,19 @@ const FIRST: Machine.NodePlan = {
 };
 const RETRY: Machine.NodePlan = { ...FIRST, attempt: 'second', stoppedAttempt: 'first' };
 
-/** Lets the version in `root` work until it takes the action `last`. @returns its actions */
-async function work(root: string, node: ModelNode, plan: Machine.NodePlan, last: string): Promise<string[]> {
+/** Lets the version in `root` work until it takes the action `lastAction`. @returns its actions */
+async function runUntilAction(
+  root: string,
+  node: ModelNode,
+  plan: Machine.NodePlan,
+  lastAction: string,
+): Promise<string[]> {
   const rules = path.join(root, 'services/tls-rotator/src/rules');
   const { nextAction }: typeof Machine = await import(path.join(rules, 'node-machine.ts'));
   const { parseJournal }: typeof Facts = await import(path.join(rules, 'node-facts.ts'));
   const actions: string[] = [];
-  while (actions.at(-1) !== last) {
-    assert.ok(actions.length < 2000, `"${last}" never came, only ${[...new Set(actions)]}`);
+  while (actions.at(-1) !== lastAction) {
+    assert.ok(actions.length < 2000, `"${lastAction}" never came, only ${[...new Set(actions)]}`);
     const text = JSON.stringify(node.journal?.value);
     const journal = node.journal && parseJournal(text);
     assert.deepEqual(journal, text && JSON.parse(text));
@@ -39,14 +44,17 @@ async function work(root: string, node: ModelNode, plan: Machine.NodePlan, last:
 async function handOver(writer: string, reader: string): Promise<void> {
   const node = new ModelNode();
   node.faults.add('every start crashes');
-  await work(writer, node, FIRST, 'fail');
+  await runUntilAction(writer, node, FIRST, 'fail');
   node.faults.clear();
-  await work(writer, node, RETRY, 'resume');
+  await runUntilAction(writer, node, RETRY, 'resume');
   assert.partialDeepStrictEqual(node.journal?.value, { phase: 'back', attempt: 'first', resumed: 'second' });
 
-  assert.ok(!(await work(reader, node, RETRY, 'finish')).includes('resume'), 'the rollback started over');
+  assert.ok(
+    !(await runUntilAction(reader, node, RETRY, 'finish')).includes('resume'),
+    'the rollback started over',
+  );
   assert.equal(node.process?.loaded, 'old');
-  await work(reader, node, RETRY, 'finish');
+  await runUntilAction(reader, node, RETRY, 'finish');
   assert.deepEqual([node.process?.loaded, node.isReady(), node.journal], ['new', true, undefined]);
 }
 

@@ -12,7 +12,7 @@ import { RELEASES } from './release.ts';
 const SHIPPED = ['infra', 'packages', 'services', 'scripts/bootstrap', ':!*.md', ':!*.test.*', ':!*/test/*'];
 
 /** Lists the pages and headings that a release names in its alerts, messages and configuration files. */
-function linksOf(commit: string): string[] {
+function listManualLinks(commit: string): string[] {
   const args = ['grep', '-hI', '--no-line-number', '--no-color', 'docs/', commit, '--', ...SHIPPED];
   const lines = execFileSync('git', args, { cwd: PACKAGE_ROOT, encoding: 'utf8' });
   const withoutComments = lines.replaceAll(/^ *(?:\/\/|\/?\*).*$/gmu, '');
@@ -20,14 +20,14 @@ function linksOf(commit: string): string[] {
 }
 
 /** Returns whether a link works, along with all the links of a forwarding page that it leads to. */
-function resolves(folder: string, link: string): boolean {
+function isValidLink(folder: string, link: string): boolean {
   const [page = '', anchor] = link.split('#');
   const file = path.join(folder, page);
   if (!existsSync(file)) return false;
   const text = readFileSync(file, 'utf8');
   if (anchor !== undefined && !anchorsOf(text).has(anchor)) return false;
   if (!text.startsWith('This page has moved')) return true;
-  return [...text.matchAll(/\]\((.+)\)/gu)].every(([, to = '']) => resolves(path.dirname(file), to));
+  return [...text.matchAll(/\]\((.+)\)/gu)].every(([, to = '']) => isValidLink(path.dirname(file), to));
 }
 
 test('the package has every page and heading that an earlier release names', async (t) => {
@@ -35,8 +35,8 @@ test('the package has every page and heading that an earlier release names', asy
   writeRelease(release.path);
   for (const [version, commit] of Object.entries(RELEASES)) {
     await t.test(version, () => {
-      const links = linksOf(commit);
-      const broken = links.filter((link) => !resolves(release.path, link));
+      const links = listManualLinks(commit);
+      const broken = links.filter((link) => !isValidLink(release.path, link));
       assert.notEqual(links.length, 0);
       assert.deepEqual(broken, []);
     });

@@ -24,13 +24,13 @@ import { tempDir } from '../support/temp.ts';
 import { installRelease, RELEASES } from './release.ts';
 
 const release = await installRelease(RELEASES['0.2']);
-const earlier = await import(path.join(release, 'packages/estate-store/src/index.ts'));
+const releasedStore = await import(path.join(release, 'packages/estate-store/src/index.ts'));
 
 test('release 0.2 refuses an estate with reviews, and its copy, until they are disabled', async () => {
   await using dir = await tempDir('reviews');
   const [file, copy] = [path.join(dir.path, 'estate.sqlite'), path.join(dir.path, 'copy.sqlite')];
   await using store = await openSqliteStore({ path: file });
-  await using running = await earlier.openSqliteReader({ path: file });
+  await using running = await releasedStore.openSqliteReader({ path: file });
   const switchReviews = (isOn: boolean) =>
     store.write({ mutations: [{ kind: 'reviews.switch', isOn }], events: [], by: 'test', atMs: 1 });
   await running.ping();
@@ -38,8 +38,8 @@ test('release 0.2 refuses an estate with reviews, and its copy, until they are d
   await assert.rejects(running.ping(), /run the newer program/u);
   await copyStore({ kind: 'sqlite', path: file }, { kind: 'sqlite', path: copy });
   // Test only the old reader, because the test runner would give the old writer this version's worker thread.
-  await using ofCopy = await earlier.openSqliteReader({ path: copy });
-  await assert.rejects(ofCopy.ping(), /run the newer program/u);
+  await using copyReader = await releasedStore.openSqliteReader({ path: copy });
+  await assert.rejects(copyReader.ping(), /run the newer program/u);
   await switchReviews(false);
   await running.ping();
 });
@@ -99,7 +99,7 @@ test("release 0.3's pillar-api and this one share tokens, protections and propos
   await using world = await startWorld();
   const main = path.join(await installRelease(RELEASES['0.3']), 'services/pillar-api/src/main.ts');
   const [old, current] = [(await world.startApi({}, main)).url, world.api.url];
-  const at = (url: string, user: User) => ({ ...user, url });
+  const withUrl = (url: string, user: User) => ({ ...user, url });
   const root = { token: world.adminToken, url: old };
   await ok(root, 'PUT /review', { enabled: true }, ANY);
   const [lead, deputy] = [
@@ -120,22 +120,22 @@ test("release 0.3's pillar-api and this one share tokens, protections and propos
     [current, old, current],
     [current, current, old],
   ] as const) {
-    assert.equal((await write(at(proposing, editor), 'prod')).status, 409);
-    const id = await propose(at(proposing, editor), 'prod');
-    assertRefused(await apply(at(applying, editor), id), 409, /needs 1 approval/u);
-    assert.equal((await approve(at(approving, lead), id)).status, 200);
-    assert.equal((await apply(at(applying, editor), id)).state, 'applied');
+    assert.equal((await write(withUrl(proposing, editor), 'prod')).status, 409);
+    const id = await propose(withUrl(proposing, editor), 'prod');
+    assertRefused(await apply(withUrl(applying, editor), id), 409, /needs 1 approval/u);
+    assert.equal((await approve(withUrl(approving, lead), id)).status, 200);
+    assert.equal((await apply(withUrl(applying, editor), id)).state, 'applied');
   }
 
   for (const [writing, acknowledging] of [
     [old, current],
     [current, old],
   ] as const) {
-    assert.equal((await write(at(writing, lead), 'prod', '?emergency=true')).status, 201);
+    assert.equal((await write(withUrl(writing, lead), 'prod', '?emergency=true')).status, 201);
     const [{ id } = {}] = (await ok(root, 'GET /proposals?state=overridden')).items as Row[];
-    assert.equal((await acknowledge(at(acknowledging, lead), id)).status, 403);
-    assert.equal((await acknowledge(at(acknowledging, deputy), id)).status, 200);
-    assert.equal((await ask(at(writing, lead), `GET /proposals/${id}`)).waiting, false);
+    assert.equal((await acknowledge(withUrl(acknowledging, lead), id)).status, 403);
+    assert.equal((await acknowledge(withUrl(acknowledging, deputy), id)).status, 200);
+    assert.equal((await ask(withUrl(writing, lead), `GET /proposals/${id}`)).waiting, false);
   }
 
   // The old process accepts a self-approval and withdraws nothing when it deletes a token. The new one counts neither.
@@ -143,7 +143,7 @@ test("release 0.3's pillar-api and this one share tokens, protections and propos
   for (const user of [await createToken(lead, 'editor', 'editor'), deputy])
     assert.equal((await approve(user, id)).status, 200);
   await ok(root, `DELETE /tokens/${deputy.id}`);
-  assertRefused(await apply(at(current, editor), id), 409, /needs 1 approval, and has 0/u);
+  assertRefused(await apply(withUrl(current, editor), id), 409, /needs 1 approval, and has 0/u);
   await ok(root, `DELETE /tokens/${editor.id}`);
-  assertRefused(await apply(at(current, lead), id), 403, /their token was deleted/u);
+  assertRefused(await apply(withUrl(current, lead), id), 403, /their token was deleted/u);
 });

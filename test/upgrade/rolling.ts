@@ -27,11 +27,11 @@ const RACES = /^http: (?:404|409|412) /u;
 export function testRollingUpgrade(commit: string, store: StoreKind): void {
   const options = { skip: store === 'mongo' ? skipMongo : skip, timeout };
   test(`no request fails in a rolling upgrade from ${commit} on ${store}, and back`, options, () =>
-    upgradeAndGoBack(commit, store),
+    upgradeAndRollBack(commit, store),
   );
 }
 
-async function upgradeAndGoBack(commit: string, store: StoreKind): Promise<void> {
+async function upgradeAndRollBack(commit: string, store: StoreKind): Promise<void> {
   await using owner = new AsyncDisposableStack();
   const release = await installRelease(commit);
   const dir = owner.use(await tempDir('upgrade')).path;
@@ -50,17 +50,17 @@ async function upgradeAndGoBack(commit: string, store: StoreKind): Promise<void>
   });
   owner.defer(clients.stop);
   const bridge = await system.addMaster('m3');
-  const useAll = async () => {
+  const exerciseServices = async () => {
     await runTask(system.directApi, bridge, 'm3');
     await generate(system.directApi);
   };
-  await useAll();
+  await exerciseServices();
   await upgradeNats();
-  const ways = [
+  const directions = [
     { version: CHECKOUT, order: [...replicas] },
     { version: release, order: [...replicas].reverse() },
   ];
-  for (const { version, order } of ways) {
+  for (const { version, order } of directions) {
     await select(version);
     for (const [id, replica] of order) {
       process.stderr.write(`starting ${id} from ${version}\n`);
@@ -70,19 +70,19 @@ async function upgradeAndGoBack(commit: string, store: StoreKind): Promise<void>
       });
       await (replica.name === 'hook-runner' ? askDuring(replacing, system.directApi) : replacing);
       const apis = [clientOf('pillar-api-1'), clientOf('pillar-api-2')] as const;
-      await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), checkLoad(history)]);
+      await Promise.all([tour(apis[0], apis[1]), tour(apis[1], apis[0]), waitForLoad(history)]);
       // Exercise everything once both processes of a service have been replaced.
-      if (version === CHECKOUT && id.endsWith('-2')) await useAll();
+      if (version === CHECKOUT && id.endsWith('-2')) await exerciseServices();
     }
   }
-  await useAll();
+  await exerciseServices();
   await clients.stop();
   await checkRun(system, history, { canary, report: () => {} });
   assertNoFailure(history);
 }
 
 /** Waits until the operators and masters have used the processes that are currently running. */
-async function checkLoad(history: History): Promise<void> {
+async function waitForLoad(history: History): Promise<void> {
   const [operations, merges] = [history.operations.length + 8, history.merges.length + 8];
   const hasWorked = () => history.operations.length >= operations && history.merges.length >= merges;
   await waitFor('requests and merges', hasWorked, { limitMs: 60_000 }).finally(() =>

@@ -21,13 +21,13 @@ async function prepare(commit: string) {
       PATIENT,
     );
   };
-  const untilFollowed = (value: string, host = 'b') =>
+  const waitForStandby = (value: string, host = 'b') =>
     waitFor(
       `the standby to have ${value}`,
       async () => (await hosts.onDisk(host, 'served-0')) === value,
       PATIENT,
     );
-  return { release, hosts, runHook, untilFollowed };
+  return { release, hosts, runHook, untilFollowed: waitForStandby };
 }
 
 test('the last release and this version follow each other, and hand over the lease in both directions', () =>
@@ -79,11 +79,11 @@ soakTest(
     await standby[Symbol.asyncDispose]();
     await upgraded[Symbol.asyncDispose]();
 
-    const back = await hosts.startProcess('a', {}, release);
+    const rolledBack = await hosts.startProcess('a', {}, release);
     await runHook(3);
     assert.equal(await hosts.served('served-0'), 'first');
     await hosts.change({ 'served-0': 'second' });
-    await back[Symbol.asyncDispose]();
+    await rolledBack[Symbol.asyncDispose]();
 
     await hosts.start(hosts.envOf('a', FIRST));
     await hosts.start(hosts.envOf('b', STANDBY));

@@ -131,53 +131,55 @@ function addTests(commit: string): void {
   const isSince04 = commit !== RELEASES['0.3'];
   const isSince05 = isSince04 && commit !== RELEASES['0.4'];
   let state: string;
-  let released: string;
+  let releasedCli: string;
   let beforeLink: Clock;
   let dir: Awaited<ReturnType<typeof tempDir>>;
   let issuer: OidcIssuer;
-  let stored: string;
-  const at = (name: string) => path.join(dir.path, name);
-  const storeFile = () => ({ path: at('.colonnade/data/estate/estate.sqlite') });
+  let storedData: string;
+  const resolvePath = (name: string) => path.join(dir.path, name);
+  const storeFile = () => ({ path: resolvePath('.colonnade/data/estate/estate.sqlite') });
 
   async function start(program: string) {
-    const started = await startAsUser(program, dir.path, ['--empty'], { SIGN_IN_FILE: at('sign-in.json') });
-    const old = `old() { '${process.execPath}' '${released}' "$@"; }`;
-    return { ...started, shell: (lines: string) => started.shell(`${old}\n${PRELUDE}\n${lines}`) };
+    const installation = await startAsUser(program, dir.path, ['--empty'], {
+      SIGN_IN_FILE: resolvePath('sign-in.json'),
+    });
+    const old = `old() { '${process.execPath}' '${releasedCli}' "$@"; }`;
+    return { ...installation, shell: (lines: string) => installation.shell(`${old}\n${PRELUDE}\n${lines}`) };
   }
 
   /** A minion gets both limits only if the `like` rule matches it and the default strategy merges them. */
   async function assertMerges({ redisPort }: { redisPort: number }, minion: string): Promise<void> {
-    const { limits } = Object(await askPillar(at('east'), redisPort, minion));
+    const { limits } = Object(await askPillar(resolvePath('east'), redisPort, minion));
     assert.deepEqual({ ...limits }, { files: 'many', memory: 'much' });
   }
 
   before(async () => {
-    released = path.join(await installRelease(commit), 'lib/colonnade.cjs');
+    releasedCli = path.join(await installRelease(commit), 'lib/colonnade.cjs');
     dir = await tempDir('stored');
     issuer = await startOidcIssuer('colonnade');
     await writeFile(
-      at('sign-in.json'),
+      resolvePath('sign-in.json'),
       JSON.stringify({ url: 'http://127.0.0.1', people: peopleOf(issuer) }),
     );
-    await using earlier = await start(released);
-    const run = (line: string) => earlier.shell(`export XDG_CONFIG_HOME="$PWD/ann"; ${line}`);
-    await signInAs({ at, run }, issuer, 'admin');
+    await using previous = await start(releasedCli);
+    const run = (line: string) => previous.shell(`export XDG_CONFIG_HOME="$PWD/ann"; ${line}`);
+    await signInAs({ at: resolvePath, run }, issuer, 'admin');
     const fill = [FILL, isSince04 && FILL_SINCE_0_4, isSince05 && FILL_SINCE_0_5];
     const review = [REVIEW, isSince04 && REVIEW_SINCE_0_4, isSince05 && REVIEW_SINCE_0_5];
-    await earlier.shell([...fill, ...review].filter(Boolean).join('\n'));
+    await previous.shell([...fill, ...review].filter(Boolean).join('\n'));
     if (isSince05) {
-      await earlier.shell('old generation run --wait');
-      await assertMerges(earlier, 'cache-1');
+      await previous.shell('old generation run --wait');
+      await assertMerges(previous, 'cache-1');
       const readIfCurrent = async () =>
-        /^\["current","20.*/su.exec(await earlier.shell(readState('old')))?.[0];
+        /^\["current","20.*/su.exec(await previous.shell(readState('old')))?.[0];
       state = await waitFor("the minion's state", readIfCurrent, { limitMs: 120_000, everyMs: 1000 });
     }
-    stored = await earlier.shell(readAll('old'));
-    assert.match(stored, /correct horse.*BEGIN CERTIFICATE.*correct horse.*integer.*ann/su);
+    storedData = await previous.shell(readAll('old'));
+    assert.match(storedData, /correct horse.*BEGIN CERTIFICATE.*correct horse.*integer.*ann/su);
     await using reader = await openSqliteReader(storeFile());
-    const nothing = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
-    beforeLink = (await reader.snapshot(nothing)).clock;
-    if (isSince04) await earlier.shell('old pillar create port --collection spare --ref listen:https');
+    const emptyQuery = { since: undefined, scopes: [], collections: false, masters: [], minions: [] };
+    beforeLink = (await reader.snapshot(emptyQuery)).clock;
+    if (isSince04) await previous.shell('old pillar create port --collection spare --ref listen:https');
   });
   after(() => issuer?.stop());
   after(() => dir?.[Symbol.asyncDispose]());
@@ -199,7 +201,7 @@ function addTests(commit: string): void {
 
   test('opens intact in this version, and the released CLI still works with it', async () => {
     await using current = await start(cliProgram());
-    assert.equal(await current.shell(readAll('colonnade')), stored);
+    assert.equal(await current.shell(readAll('colonnade')), storedData);
     await current.shell('colonnade plan estate --check; old health --json');
     if (isSince04) {
       assertListens(await current.shell(readListen('colonnade', 'edge-1')), 'north');
@@ -223,10 +225,10 @@ function addTests(commit: string): void {
     assert.match(await current.shell('old pillar get db --collection prod'), /5433/u);
     await current.shell('colonnade proposal apply "$(cat unseal)"');
     assert.match(await current.shell('old pillar get note --collection prod'), /Open at noon/u);
-    const held = await current.shell(
+    const heldOutput = await current.shell(
       'old pillar set db --collection prod --field port --value 5434 2>&1 || echo "exit $?"',
     );
-    assert.match(held, /--propose.*exit 5/su);
+    assert.match(heldOutput, /--propose.*exit 5/su);
     await current.shell(`old pillar set db --collection prod --field port --value 5434 --propose --reason Again || [ $? = 9 ]
 old proposal list --json | jq -r '.items[] | select(.state == "open") | .id' > proposal
 old pillar unseal memo --collection prod --yes --propose --reason Public --json | jq -r .id > unseal || [ $? = 9 ]`);
@@ -237,26 +239,26 @@ commit 'Add workers'; old plan estate; old apply estate`);
   });
 
   test('opens in the release again, with what this version wrote', async () => {
-    await using earlier = await start(released);
-    assert.equal(await earlier.shell(readAll('old')), stored);
-    await earlier.shell(
+    await using previous = await start(releasedCli);
+    assert.equal(await previous.shell(readAll('old')), storedData);
+    await previous.shell(
       'old plan estate --check; as_ann old proposal approve "$(cat proposal)" --apply --yes',
     );
-    assert.match(await earlier.shell('old pillar get db --collection prod'), /5434/u);
+    assert.match(await previous.shell('old pillar get db --collection prod'), /5434/u);
     if (isSince05) {
-      assert.equal(await earlier.shell(readState('old')), state);
-      await assertMerges(earlier, 'cache-2');
-      const moved = await earlier.shell('old pillar reveal safe --collection vault --field database:pin');
+      assert.equal(await previous.shell(readState('old')), state);
+      await assertMerges(previous, 'cache-2');
+      const moved = await previous.shell('old pillar reveal safe --collection vault --field database:pin');
       assert.match(moved, /open sesame/u);
     }
     const unseal = 'as_ann old proposal approve "$(cat unseal)" --apply --yes 2>&1 || echo "exit $?"';
-    const answer = await earlier.shell(unseal);
+    const output = await previous.shell(unseal);
     if (isSince04) {
-      assert.match(await earlier.shell('old pillar get memo --collection prod'), /Open at noon/u, answer);
-      assertListens(await earlier.shell(readListen('old', 'edge-1')), 'west');
+      assert.match(await previous.shell('old pillar get memo --collection prod'), /Open at noon/u, output);
+      assertListens(await previous.shell(readListen('old', 'edge-1')), 'west');
     } else {
       // Release 0.3 cannot decrypt at apply, so it must not accept the proposal.
-      assert.match(answer, /412 the estate has changed.*propose again/su);
+      assert.match(output, /412 the estate has changed.*propose again/su);
     }
   });
 }

@@ -16,18 +16,18 @@ const READS = [
 ];
 
 /**
- * Exercises the features that the background load omits. `one` pillar-api writes, and the `other` reads and deletes.
+ * Exercises the features that the background load omits. `writer` pillar-api writes, and the `reader` reads and deletes.
  */
-export async function tour(one: ApiClient, other: ApiClient): Promise<void> {
-  for (const where of READS) await one.call('GET', where);
+export async function tour(writer: ApiClient, reader: ApiClient): Promise<void> {
+  for (const route of READS) await writer.call('GET', route);
   const creations = {
     '/tokens': { sub: 'ann', roles: ['admin'] },
     '/masters': { id: randomUUID(), envs: [] },
   };
-  for (const [where, body] of Object.entries(creations)) {
-    const { id } = (await one.call('POST', where, body)).value as { id: string };
-    await other.call('GET', where);
-    await other.call('DELETE', `${where}/${id}`, undefined, { 'if-match': '*' });
+  for (const [route, body] of Object.entries(creations)) {
+    const { id } = (await writer.call('POST', route, body)).value as { id: string };
+    await reader.call('GET', route);
+    await reader.call('DELETE', `${route}/${id}`, undefined, { 'if-match': '*' });
   }
 }
 
@@ -63,10 +63,10 @@ type Generation = { id: string; status: string; failed_count: bigint };
 /** Requests a generation and waits for one to succeed, which requires hook-runner, pillar-api and a merger. */
 export async function generate(api: ApiClient): Promise<void> {
   const list = async () => ((await api.call('GET', '/generations')).value as { items: Generation[] }).items;
-  const known = new Set((await list()).map(({ id }) => id));
+  const previousIds = new Set((await list()).map(({ id }) => id));
   await api.call('POST', '/generations', { all: true });
   const hasSucceeded = async () => {
-    const newest = (await list()).find(({ id }) => !known.has(id));
+    const newest = (await list()).find(({ id }) => !previousIds.has(id));
     assert.partialDeepStrictEqual(newest, { status: 'finished', failed_count: 0n });
     return newest;
   };

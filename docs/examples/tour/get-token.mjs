@@ -4,6 +4,6 @@ import { readFileSync } from 'node:fs';
 import { post } from './post.mjs';
 
 const [keyFile, audience] = process.argv.slice(2);
-const own = await post('/identity/token', readFileSync(keyFile, 'utf8').trim());
-const { token } = await post('/identity/renew', own.token, { audience });
+const identity = await post('/identity/token', readFileSync(keyFile, 'utf8').trim());
+const { token } = await post('/identity/renew', identity.token, { audience });
 console.log(token);

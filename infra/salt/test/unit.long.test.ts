@@ -9,12 +9,12 @@ import { isSoakTest } from '../../../test/support/generated-cases.ts';
 import { ensureVenv, readRequirements } from '../../../test/support/python.ts';
 import { findForTests } from '../../../test/support/servers.ts';
 
-type Line = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: string };
+type PythonTestResult = { name: string; outcome: 'passed' | 'failed' | 'skipped'; detail: string };
 
 const SALT_REQUIREMENTS = path.join(import.meta.dirname, '../../../test/salt/requirements-3008.txt');
 
 /** The version of the tests' Salt 3008, and the oldest one that the module is written for. */
-const CRYPTOGRAPHY = ['50.0.2', ...(isSoakTest ? ['42.0.5'] : [])];
+const CRYPTOGRAPHY_VERSIONS = ['50.0.2', ...(isSoakTest ? ['42.0.5'] : [])];
 
 /** The newest client library, the oldest one that the package allows, and Salt itself for the files of minions. */
 const runs = [
@@ -47,7 +47,7 @@ const runs = [
     findPython: async () => ensureVenv('salt-3008', await readRequirements(SALT_REQUIREMENTS)),
     modules: ['test_windows'],
   },
-  ...CRYPTOGRAPHY.map((version) => ({
+  ...CRYPTOGRAPHY_VERSIONS.map((version) => ({
     title: `the seal with cryptography ${version}`,
     findPython: () => ensureVenv('cryptography', [`cryptography==${version}`, 'redis==8.1.0'], '3.14'),
     modules: ['test_seal'],
@@ -61,15 +61,15 @@ test('the external pillar contains the current library', async () => {
 
 for (const { title, findPython, modules } of runs) {
   describe(title, () => {
-    let lines: Line[];
+    let results: PythonTestResult[];
     before(async () => {
-      lines = await runPython(await findPython(), modules);
+      results = await runPython(await findPython(), modules);
     });
     for (const module of modules) {
       test(module, async (t) => {
-        const mine = lines.filter(({ name }) => name.startsWith(`${module}.`));
-        assert.ok(mine.length > 0, 'no test of it ran');
-        for (const { name, outcome, detail } of mine) {
+        const moduleResults = results.filter(({ name }) => name.startsWith(`${module}.`));
+        assert.ok(moduleResults.length > 0, 'no test of it ran');
+        for (const { name, outcome, detail } of moduleResults) {
           await t.test(name.slice(module.length + 1), { skip: outcome === 'skipped' && detail }, () => {
             assert.equal(outcome, 'passed', detail);
           });
@@ -77,19 +77,21 @@ for (const { title, findPython, modules } of runs) {
       });
     }
     after(() => {
-      const strangers = lines.filter(({ name }) => !modules.some((module) => name.startsWith(`${module}.`)));
-      assert.deepEqual(strangers, []);
+      const unexpectedResults = results.filter(
+        ({ name }) => !modules.some((module) => name.startsWith(`${module}.`)),
+      );
+      assert.deepEqual(unexpectedResults, []);
     });
   });
 }
 
-async function runPython(python: string, modules: readonly string[]): Promise<Line[]> {
+async function runPython(python: string, modules: readonly string[]): Promise<PythonTestResult[]> {
   const { path: server } = await findForTests('redis');
   const child = spawn(python, [path.join(import.meta.dirname, 'run_tests.py'), ...modules], {
     stdio: ['ignore', 'pipe', 'inherit'],
     env: { ...process.env, COLONNADE_REDIS_SERVER: server, PYTHONDONTWRITEBYTECODE: '1' },
   });
-  const lines: Line[] = [];
-  for await (const line of createInterface(child.stdout)) lines.push(JSON.parse(line) as Line);
-  return lines;
+  const results: PythonTestResult[] = [];
+  for await (const line of createInterface(child.stdout)) results.push(JSON.parse(line) as PythonTestResult);
+  return results;
 }

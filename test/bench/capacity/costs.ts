@@ -9,13 +9,13 @@ import { processorUs } from '../parts/processor.ts';
 /** The size of the measured storm. `workers` is per master. */
 export const STORM = { masters: 50, workers: 5, minions: 10_000 };
 
-const SINK_MS = 2000;
+const SINK_FLUSH_MS = 2000;
 
 /**
  * Starts measuring the cost of a storm against one merger.
  * @returns a function to call with the storm's duration in seconds once it is over
  */
-export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (tookS: number) => Promise<Row[]> {
+export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (durationS: number) => Promise<Row[]> {
   const servers = {
     Redis: stack.redis.pid,
     'pillar-merger': stack.mergers[0]?.pid ?? 0,
@@ -28,34 +28,36 @@ export function measureCosts(stack: Stack, cache: 'cold' | 'warm'): (tookS: numb
     pid,
     us: processorUs(pid),
   }));
-  const row = (what: string, unit: string, value: number): Row => ({
+  const buildRow = (what: string, unit: string, value: number): Row => ({
     what: `${cache} storm: ${what}`,
     unit,
     better: 'lower',
     ours: spreadOf([value]),
   });
-  const sum = (what: string, unit: string, parts: (readonly [string, number])[]): Row => ({
-    ...row(
+  const buildSumRow = (what: string, unit: string, parts: (readonly [string, number])[]): Row => ({
+    ...buildRow(
       what,
       unit,
-      parts.reduce((all, [, one]) => all + one, 0),
+      parts.reduce((total, [, value]) => total + value, 0),
     ),
     parts: Object.fromEntries(parts),
   });
-  return async (tookS) => {
-    await sleep(SINK_MS);
-    const used = before.map(({ name, pid, us }) => [name, (processorUs(pid) - us) / STORM.minions] as const);
-    const processor = sum('processor time a minion', 'µs', used);
+  return async (durationS) => {
+    await sleep(SINK_FLUSH_MS);
+    const cpuUsage = before.map(
+      ({ name, pid, us }) => [name, (processorUs(pid) - us) / STORM.minions] as const,
+    );
+    const processor = buildSumRow('processor time a minion', 'µs', cpuUsage);
     if (cache === 'warm') {
       const memory = Object.entries({ ...servers, 'pillar-api': stack.api.pid }).map(
         async ([name, pid]) => [name, await residentMiB(pid)] as const,
       );
-      return [processor, sum('memory', 'MiB', await Promise.all(memory))];
+      return [processor, buildSumRow('memory', 'MiB', await Promise.all(memory))];
     }
     const records = (await readFile(stack.auditLog, 'utf8'))
       .split('\n')
       .filter((line) => line.includes('/bridge/'));
     const recordBytes = Buffer.byteLength(records.join('\n')) / records.length;
-    return [row('time', 's', tookS), processor, row('audit record', 'bytes', recordBytes)];
+    return [buildRow('time', 's', durationS), processor, buildRow('audit record', 'bytes', recordBytes)];
   };
 }

@@ -7,14 +7,14 @@ const root = path.join(import.meta.dirname, '../../..');
 const page = path.join(root, 'docs/operate/capacity.md');
 
 try {
-  const kept = readFileSync(process.argv[2] ?? path.join(root, '.colonnade/bench.json'), 'utf8');
-  const tables = `${renderCapacity(JSON.parse(kept))}\n`;
+  const savedResults = readFileSync(process.argv[2] ?? path.join(root, '.colonnade/bench.json'), 'utf8');
+  const tables = `${renderCapacity(JSON.parse(savedResults))}\n`;
   writeFileSync(
     page,
     readFileSync(page, 'utf8').replace(/(?<=<!-- figures -->\n).*(?=<!-- \/figures -->)/su, tables),
   );
   process.stdout.write(tables);
-} catch (thrown) {
-  process.stderr.write(`${(thrown as Error).message}. Run "npm run bench -- storm capacity" first.\n`);
+} catch (error) {
+  process.stderr.write(`${(error as Error).message}. Run "npm run bench -- storm capacity" first.\n`);
   process.exitCode = 1;
 }

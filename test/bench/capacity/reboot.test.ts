@@ -3,14 +3,14 @@ import { test } from 'node:test';
 import { type Reboot, simulateReboot } from './reboot.ts';
 
 test('the duration of a reboot depends on its bottleneck: processes, cores or Salt', () => {
-  const run = (changes: Partial<Reboot>) =>
+  const run = (overrides: Partial<Reboot>) =>
     simulateReboot({
       minions: 1000,
       workers: 10,
       saltMs: 0,
       stages: [{ ms: 2, processes: 1 }],
       machine: { cores: 8, ms: 2 },
-      ...changes,
+      ...overrides,
     });
   assert.deepEqual(run({}), { seconds: 2, longestWaitMs: 20 });
   assert.deepEqual(run({ stages: [{ ms: 2, processes: 2 }] }), { seconds: 1, longestWaitMs: 10 });

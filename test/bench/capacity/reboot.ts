@@ -14,21 +14,21 @@ export type Reboot = {
 
 /** Follows every minion's request through the queues. Requests never time out. */
 export function simulateReboot({ minions, workers, saltMs, stages, machine }: Reboot) {
-  const asksAt = new Float64Array(workers);
+  const nextRequestAt = new Float64Array(workers);
   const queues = stages.map(({ ms, processes }) => ({ ms, freeAt: new Float64Array(processes) }));
   let [coresFreeAt, now, longestWaitMs] = [0, 0, 0];
   // All merges cost the same, so they finish in order, and workers and processes can be assigned round-robin.
   for (let minion = 0; minion < minions; minion++) {
-    const asked = asksAt[minion % workers] ?? 0;
-    now = asked;
+    const requestedAt = nextRequestAt[minion % workers] ?? 0;
+    now = requestedAt;
     for (const { ms, freeAt } of queues) {
       now = Math.max(now, freeAt[minion % freeAt.length] ?? 0) + ms;
       freeAt[minion % freeAt.length] = now;
     }
-    coresFreeAt = Math.max(coresFreeAt, asked) + machine.ms / machine.cores;
+    coresFreeAt = Math.max(coresFreeAt, requestedAt) + machine.ms / machine.cores;
     now = Math.max(now, coresFreeAt);
-    longestWaitMs = Math.max(longestWaitMs, now - asked);
-    asksAt[minion % workers] = now + saltMs;
+    longestWaitMs = Math.max(longestWaitMs, now - requestedAt);
+    nextRequestAt[minion % workers] = now + saltMs;
   }
   return { seconds: now / 1000, longestWaitMs };
 }

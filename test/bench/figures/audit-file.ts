@@ -13,7 +13,7 @@ import { interleave } from '../measure.ts';
 const EVENTS = 40_000;
 const EVENT_BYTES = 2048;
 const BATCH = 500;
-const AT_ONCE = 128;
+const CONCURRENCY = 128;
 const REASON =
   'each record is parsed, checked against earlier IDs, hashed and written to a journal, which needs a second sync. The baseline does none of this';
 
@@ -23,33 +23,33 @@ export const auditFile: Figure = {
   about: 'audit records per second from stream to file, compared with a bare consumer that appends and syncs',
   async measure({ repeats }) {
     await using sink = await prepareSink({ maxAuditBytes: 2 ** 30, maxFileBytes: 2 ** 32, syncAlways: true });
-    const witness = await sink.bus.witness();
+    const connection = await sink.bus.witness();
     const padding = 'x'.repeat(EVENT_BYTES - 400);
     const ours = async () => {
-      await many(() => publish(sink.publisher, eventOf(randomUUID(), { userAgent: padding })));
-      const before = await sizeOf(sink.logPath);
+      await repeatConcurrently(() => publish(sink.publisher, eventOf(randomUUID(), { userAgent: padding })));
+      const before = await readFileSize(sink.logPath);
       await using _running = await sink.start();
       // Exclude the time that audit-sink takes to start.
-      const [begun, beganMs] = [await untilLarger(sink.logPath, before), performance.now()];
-      await waitFor('the file', () => isDrained(witness), { limitMs: 120_000, everyMs: 10 });
-      const seconds = (performance.now() - beganMs) / 1000;
-      const end = await sizeOf(sink.logPath);
-      return { perSecond: (((end - begun) / (end - before)) * EVENTS) / seconds };
+      const [startSize, startedMs] = [await waitUntilLarger(sink.logPath, before), performance.now()];
+      await waitFor('the file', () => isDrained(connection), { limitMs: 120_000, everyMs: 10 });
+      const seconds = (performance.now() - startedMs) / 1000;
+      const endSize = await readFileSize(sink.logPath);
+      return { perSecond: (((endSize - startSize) / (endSize - before)) * EVENTS) / seconds };
     };
-    const floor = await prepareFloor(
-      witness,
+    const floor = await prepareBaseline(
+      connection,
       path.join(sink.dir, 'floor.log'),
       JSON.stringify(eventOf('x', { userAgent: padding })),
     );
-    const found = await interleave(repeats, { ours, floor });
+    const results = await interleave(repeats, { ours, floor });
     return [
       against(
         {
           what: 'audit, stream to file, 2 KB',
           unit: 'records/s',
           better: 'higher',
-          ours: found.ours.perSecond,
-          floor: found.floor.perSecond,
+          ours: results.ours.perSecond,
+          floor: results.floor.perSecond,
           floorIs: 'a bare JetStream consumer that appends each batch and calls fdatasync',
           reason: REASON,
         },
@@ -59,52 +59,52 @@ export const auditFile: Figure = {
   },
 };
 
-function perSecond(startedMs: number): number {
+function computeRate(startedMs: number): number {
   return EVENTS / ((performance.now() - startedMs) / 1000);
 }
 
-async function many(one: () => Promise<unknown>): Promise<void> {
-  let left = EVENTS;
+async function repeatConcurrently(task: () => Promise<unknown>): Promise<void> {
+  let remaining = EVENTS;
   await Promise.all(
-    Array.from({ length: AT_ONCE }, async () => {
-      while (left-- > 0) await one();
+    Array.from({ length: CONCURRENCY }, async () => {
+      while (remaining-- > 0) await task();
     }),
   );
 }
 
-async function sizeOf(file: string): Promise<number> {
+async function readFileSize(file: string): Promise<number> {
   return await stat(file).then(
-    (found) => found.size,
+    (stats) => stats.size,
     () => 0,
   );
 }
 
-async function untilLarger(file: string, than: number): Promise<number> {
-  const larger = async () => {
-    const size = await sizeOf(file);
-    return size > than ? size : undefined;
+async function waitUntilLarger(file: string, threshold: number): Promise<number> {
+  const pollSize = async () => {
+    const size = await readFileSize(file);
+    return size > threshold ? size : undefined;
   };
-  return await waitFor('the first lines', larger, { limitMs: 60_000, everyMs: 1 });
+  return await waitFor('the first lines', pollSize, { limitMs: 60_000, everyMs: 1 });
 }
 
 /** The stream holds only the records that have not reached the file yet. */
-async function isDrained(witness: NatsConnection): Promise<boolean> {
-  const info = await witness.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
+async function isDrained(connection: NatsConnection): Promise<boolean> {
+  const info = await connection.request(`$JS.API.STREAM.INFO.${AUDIT_STREAM}`);
   return info.json<{ state: { messages: number } }>().state.messages === 0;
 }
 
-async function prepareFloor(witness: NatsConnection, file: string, text: string) {
-  const manager = await jetstreamManager(witness);
+async function prepareBaseline(connection: NatsConnection, file: string, text: string) {
+  const manager = await jetstreamManager(connection);
   await manager.streams.add({ name: 'FLOOR', subjects: ['floor'], max_bytes: 2 ** 30 });
   await manager.consumers.add('FLOOR', {
     durable_name: 'floor',
     ack_policy: AckPolicy.Explicit,
     max_ack_pending: 4 * BATCH,
   });
-  const stream = jetstream(witness);
+  const stream = jetstream(connection);
   const consumer = await stream.consumers.get('FLOOR', 'floor');
   return async () => {
-    await many(() => stream.publish('floor', text));
+    await repeatConcurrently(() => stream.publish('floor', text));
     const startedMs = performance.now();
     const log = await open(file, 'a');
     for (let done = 0; done < EVENTS; ) {
@@ -117,6 +117,6 @@ async function prepareFloor(witness: NatsConnection, file: string, text: string)
       done += messages.length;
     }
     await log.close();
-    return { perSecond: perSecond(startedMs) };
+    return { perSecond: computeRate(startedMs) };
   };
 }

@@ -24,7 +24,7 @@ export const auditHttp: Figure = {
       });
     await using strict = await start('blocking-strict');
     await using batch = await start('batch');
-    const ask = (url: string) => async () => {
+    const createRequester = (url: string) => async () => {
       const response = await fetch(`${url}/thing`);
       if (!response.ok) throw new Error(`the request returned status ${response.status}`);
       await response.arrayBuffer();
@@ -36,15 +36,26 @@ export const auditHttp: Figure = {
         startCall(5000),
       );
     const load = { concurrency: 1, ms: trialMs };
-    const found = await interleave(repeats, {
-      strict: () => drive(load, ask(strict.url)),
-      batch: () => drive(load, ask(batch.url)),
+    const results = await interleave(repeats, {
+      strict: () => drive(load, createRequester(strict.url)),
+      batch: () => drive(load, createRequester(batch.url)),
       bare: () => drive(load, publish),
     });
-    const minus = (key: 'min' | 'median' | 'max') => found.strict.p50Ms[key] - found.batch.p50Ms.median;
-    const ours = { min: minus('min'), median: minus('median'), max: minus('max'), runs: repeats };
-    const times = (key: 'min' | 'median' | 'max') => STAGES * found.bare.p50Ms[key];
-    const floor = { min: times('min'), median: times('median'), max: times('max'), runs: repeats };
+    const computeOverhead = (key: 'min' | 'median' | 'max') =>
+      results.strict.p50Ms[key] - results.batch.p50Ms.median;
+    const ours = {
+      min: computeOverhead('min'),
+      median: computeOverhead('median'),
+      max: computeOverhead('max'),
+      runs: repeats,
+    };
+    const computeBaseline = (key: 'min' | 'median' | 'max') => STAGES * results.bare.p50Ms[key];
+    const floor = {
+      min: computeBaseline('min'),
+      median: computeBaseline('median'),
+      max: computeBaseline('max'),
+      runs: repeats,
+    };
     return [
       {
         what: 'audit middleware, blocking-strict: a request waits longer by',
@@ -53,7 +64,7 @@ export const auditHttp: Figure = {
         ours,
         floor,
         floorIs: 'two bare publishes, one for each stage',
-        note: `p50 of the request ${found.strict.p50Ms.median.toFixed(2)} ms; in batch mode ${found.batch.p50Ms.median.toFixed(2)} ms`,
+        note: `p50 of the request ${results.strict.p50Ms.median.toFixed(2)} ms; in batch mode ${results.batch.p50Ms.median.toFixed(2)} ms`,
       },
     ];
   },

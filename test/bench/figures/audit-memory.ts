@@ -10,10 +10,10 @@ import type { Figure } from '../figure.ts';
 import { spreadOf } from '../measure.ts';
 import { residentMiB } from '../parts/memory.ts';
 
-const LARGE = 1_000_000;
-const USUAL = 100_000;
-const FIRST = 5000;
-const AT_ONCE = 256;
+const LARGE_BACKLOG = 1_000_000;
+const DEFAULT_BACKLOG = 100_000;
+const WARM_UP_RECORDS = 5000;
+const CONCURRENCY = 256;
 
 /** Measures audit-sink's memory while its webhook is down and records pile up. */
 export const auditMemory: Figure = {
@@ -27,7 +27,7 @@ export const auditMemory: Figure = {
     });
     await using dir = await tempDir('memory');
     const webhook = path.join(dir.path, 'webhook.json');
-    await writeFile(webhook, kubeconfig(await freePort()), { mode: 0o600 });
+    await writeFile(webhook, buildKubeconfig(await freePort()), { mode: 0o600 });
     await using sink = await startService({
       name: 'audit-sink',
       portVariable: 'OPS_PORT',
@@ -38,46 +38,46 @@ export const auditMemory: Figure = {
         NATS_URL: bus.nats.url,
         NATS_NKEY_SEED: bus.nkeySeedOf('audit-sink'),
         OPS_PORT: '0',
-        AUDIT_WEBHOOK_MAX_BACKLOG: String(2 * LARGE),
+        AUDIT_WEBHOOK_MAX_BACKLOG: String(2 * LARGE_BACKLOG),
       },
     });
     const publisher = await bus.as('pillar-api');
-    const waiting = large ? LARGE : USUAL;
+    const backlog = large ? LARGE_BACKLOG : DEFAULT_BACKLOG;
     const peaks: number[] = [];
-    const until = async (count: number, published: number) => {
-      let left = count - published;
+    const publishUpTo = async (count: number, published: number) => {
+      let remaining = count - published;
       let peak = 0;
       await Promise.all(
-        Array.from({ length: AT_ONCE }, async () => {
-          while (left-- > 0) {
+        Array.from({ length: CONCURRENCY }, async () => {
+          while (remaining-- > 0) {
             await publish(publisher, eventOf(randomUUID()));
-            if (left % 1000 === 0) peak = Math.max(peak, await residentMiB(sink.pid));
+            if (remaining % 1000 === 0) peak = Math.max(peak, await residentMiB(sink.pid));
           }
         }),
       );
       peaks.push(peak);
       report(`${count} waiting, at most ${Math.round(peak)} MiB`);
     };
-    await until(FIRST, 0);
-    await until(waiting / 2, FIRST);
-    await until(waiting, waiting / 2);
-    const [, half = 0, whole = 0] = peaks;
+    await publishUpTo(WARM_UP_RECORDS, 0);
+    await publishUpTo(backlog / 2, WARM_UP_RECORDS);
+    await publishUpTo(backlog, backlog / 2);
+    const [, halfPeak = 0, fullPeak = 0] = peaks;
     return [
       {
-        what: `audit-sink, webhook down, ${waiting.toLocaleString('en')} waiting`,
+        what: `audit-sink, webhook down, ${backlog.toLocaleString('en')} waiting`,
         unit: 'MiB',
         better: 'lower',
-        ours: spreadOf([whole]),
-        floor: spreadOf([half]),
+        ours: spreadOf([fullPeak]),
+        floor: spreadOf([halfPeak]),
         floorIs: 'with half as many waiting',
-        goal: { text: 'flat: ≤ 1.2 ×', met: whole <= 1.2 * half },
+        goal: { text: 'flat: ≤ 1.2 ×', met: fullPeak <= 1.2 * halfPeak },
       },
     ];
   },
 };
 
 /** Returns a kubeconfig that points at a port where nothing is listening. */
-function kubeconfig(port: number): string {
+function buildKubeconfig(port: number): string {
   return JSON.stringify({
     apiVersion: 'v1',
     kind: 'Config',

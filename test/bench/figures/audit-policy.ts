@@ -34,11 +34,11 @@ export const auditPolicy: Figure = {
       name: 'another',
     };
     if (evaluate(request).level !== 'Metadata') throw new Error('the wrong rule matched');
-    const once = () => {
+    const runBatch = () => {
       for (let i = 0; i < 1000; i++) evaluate(request);
     };
-    loop(trialMs / 4, once);
-    const ours = spreadOf(Array.from({ length: repeats }, () => loop(trialMs, once, 1000)));
+    loop(trialMs / 4, runBatch);
+    const ours = spreadOf(Array.from({ length: repeats }, () => loop(trialMs, runBatch, 1000)));
     const goal = { text: `≥ ${GOAL.toLocaleString('en')}/s`, met: ours.median >= GOAL };
     return [{ what: 'audit policy of 100 rules', unit: 'evaluations/s', better: 'higher', ours, goal }];
   },

@@ -8,9 +8,9 @@ import { askForPillar, type BenchStack, type BenchStore, startBenchStack } from 
 import { filledMinion, fillPillars, openFilled, PILLARS_PER_MINION } from '../parts/fill.ts';
 import { residentMiB } from '../parts/memory.ts';
 
-const LARGE = 1_000_000;
-const USUAL = 100_000;
-const MERGES_AT_ONCE = 16;
+const LARGE_PILLARS = 1_000_000;
+const DEFAULT_PILLARS = 100_000;
+const MERGE_CONCURRENCY = 16;
 const KIB = 1024;
 
 /** Measures the disk space and memory that an estate needs, and how long the services take to start with it. */
@@ -26,13 +26,13 @@ export const capacity: Figure = {
 
 async function measureStore(kind: BenchStore, { large, report }: BenchOptions): Promise<Row[]> {
   await using bench = await startBenchStack(kind);
-  const pillars = large ? LARGE : USUAL;
+  const pillars = large ? LARGE_PILLARS : DEFAULT_PILLARS;
   const count = pillars.toLocaleString('en');
   const credentials = await bench.addMaster('m1');
   const { api, mergers } = bench.stack;
   const merger = mergers[0] as (typeof mergers)[number];
   const before = {
-    disk: await sizeOf(bench.storeDir),
+    disk: await readDirSize(bench.storeDir),
     api: await residentMiB(api.pid),
     merger: await residentMiB(merger.pid),
   };
@@ -40,12 +40,12 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
     await using store = await openFilled(bench.place);
     await fillPillars(store, 'm1', 0, pillars, (text) => report(`${kind}: ${text}`));
   }
-  const disk = (await sizeOf(bench.storeDir)) - before.disk;
+  const disk = (await readDirSize(bench.storeDir)) - before.disk;
   report(`${kind}: merging every minion's pillar`);
   await mergeAll(bench, credentials, pillars / PILLARS_PER_MINION);
-  const merged = await residentMiB(merger.pid);
-  const per = pillars / USUAL;
-  const one = (name: string, unit: string, value: number, note?: string): Row => ({
+  const mergerMiB = await residentMiB(merger.pid);
+  const scale = pillars / DEFAULT_PILLARS;
+  const buildRow = (name: string, unit: string, value: number, note?: string): Row => ({
     what: `${kind}, ${count} pillars: ${name}`,
     unit,
     better: 'lower',
@@ -53,26 +53,26 @@ async function measureStore(kind: BenchStore, { large, report }: BenchOptions): 
     ...(note === undefined ? {} : { note }),
   });
   return [
-    one(
+    buildRow(
       'disk for each pillar',
       'KiB',
       disk / KIB / pillars,
       'includes its version history and indexes; each value is 170 bytes',
     ),
-    one(
+    buildRow(
       'pillar-api, memory for each 100,000',
       'MiB',
-      ((await residentMiB(api.pid)) - before.api) / per,
+      ((await residentMiB(api.pid)) - before.api) / scale,
       'pillar-api does not cache the store, so this figure is only heap noise',
     ),
-    one(
+    buildRow(
       'pillar-merger after a merge for every minion, memory',
       'MiB',
-      merged,
+      mergerMiB,
       `${Math.round(before.merger)} MiB before its first merge; CACHE_BYTES limits its cache`,
     ),
-    one('pillar-api, start', 'ms', await startTime(api, api.url)),
-    one('pillar-merger, start', 'ms', await startTime(merger, merger.url)),
+    buildRow('pillar-api, start', 'ms', await measureStartup(api, api.url)),
+    buildRow('pillar-merger, start', 'ms', await measureStartup(merger, merger.url)),
   ];
 }
 
@@ -83,14 +83,14 @@ async function mergeAll(
 ) {
   const bridge = bench.connect(credentials, true);
   let next = 0;
-  const one = async () => {
+  const runWorker = async () => {
     while (next < minions) await askForPillar(bridge, filledMinion(next++));
   };
-  await Promise.all(Array.from({ length: MERGES_AT_ONCE }, one));
+  await Promise.all(Array.from({ length: MERGE_CONCURRENCY }, runWorker));
 }
 
 /** Restarts a service and returns the milliseconds until it is ready, including everything it reads at startup. */
-async function startTime(server: RunningServer, url: string): Promise<number> {
+async function measureStartup(server: RunningServer, url: string): Promise<number> {
   await server.kill('SIGTERM');
   const startedMs = performance.now();
   await server.restart();
@@ -98,10 +98,12 @@ async function startTime(server: RunningServer, url: string): Promise<number> {
   return performance.now() - startedMs;
 }
 
-async function sizeOf(dir: string): Promise<number> {
+async function readDirSize(dir: string): Promise<number> {
   const files = await readdir(dir, { recursive: true, withFileTypes: true });
   const sizes = await Promise.all(
-    files.filter((f) => f.isFile()).map((f) => stat(path.join(f.parentPath, f.name)).then((s) => s.size)),
+    files
+      .filter((file) => file.isFile())
+      .map((file) => stat(path.join(file.parentPath, file.name)).then((stats) => stats.size)),
   );
   return sizes.reduce((sum, bytes) => sum + bytes, 0);
 }

@@ -23,28 +23,30 @@ export const company: Figure = {
   name: 'company',
   about: '100 services that exchange 200 events a second over NATS and HTTP, compared with bare JetStream',
   async measure(options) {
-    const floor = await sustain({ ...options, large: false }, async (owner) =>
+    const baseline = await runSteadyLoad({ ...options, large: false }, async (owner) =>
       overNats(owner, await startBareQueues(owner, SERVICES)),
     );
-    if (floor.failures.length > 0) throw floor.failures[0];
+    if (baseline.failures.length > 0) throw baseline.failures[0];
     const rows: Row[] = [];
     for (const [name, connect] of Object.entries({ NATS: overNats, HTTP: overHttp })) {
       const start = async (owner: AsyncDisposableStack) =>
         connect(owner, await registerRing(owner.use(await startEventStack()).stack, SERVICES));
       rows.push(
-        ...(await rowsOrNone(name, options, async () => rowsOf(name, await sustain(options, start), floor))),
+        ...(await rowsOrNone(name, options, async () =>
+          buildRows(name, await runSteadyLoad(options, start), baseline),
+        )),
       );
     }
     return rows;
   },
 };
 
-async function sustain(
+async function runSteadyLoad(
   { large, repeats, trialMs, report }: BenchOptions,
   start: (owner: AsyncDisposableStack) => Promise<Send>,
 ): Promise<Result> {
-  await using owned = new AsyncDisposableStack();
-  const send = await start(owned);
+  await using resources = new AsyncDisposableStack();
+  const send = await start(resources);
   await pace(WARM_UP, send);
   const result = await pace({ perSecond: PER_SECOND, ms: large ? LARGE_MS : 3 * repeats * trialMs }, send);
   report(`99% within ${result.p99Ms.toFixed(0)} ms; ${describeLoad(result)}`);
@@ -56,13 +58,13 @@ function describeLoad({ perSecond, failures }: Result): string {
   return `${perSecond.toFixed(0)} arrived a second, and ${failures.length} were refused or lost${example}`;
 }
 
-function rowsOf(name: string, ours: Result, floor: Result): Row[] {
-  const rowOf = (label: string, share: 'p50Ms' | 'p99Ms'): Row => ({
+function buildRows(name: string, ours: Result, baseline: Result): Row[] {
+  const buildRow = (label: string, percentile: 'p50Ms' | 'p99Ms'): Row => ({
     what: `${SERVICES} services over ${name}, ${label}`,
     unit: 'ms',
     better: 'lower',
-    ours: spreadOf([ours[share]]),
-    floor: spreadOf([floor[share]]),
+    ours: spreadOf([ours[percentile]]),
+    floor: spreadOf([baseline[percentile]]),
     floorIs: 'bare JetStream work queues with the same load and sync setting',
     note: describeLoad(ours),
   });
@@ -70,5 +72,5 @@ function rowsOf(name: string, ours: Result, floor: Result): Row[] {
     text: `≤ ${GOAL_MS} ms, none refused`,
     met: ours.p99Ms <= GOAL_MS && ours.failures.length === 0,
   };
-  return [rowOf('median', 'p50Ms'), { ...rowOf('p99', 'p99Ms'), goal }];
+  return [buildRow('median', 'p50Ms'), { ...buildRow('p99', 'p99Ms'), goal }];
 }

@@ -11,7 +11,7 @@ type Trial = { what: string; goalMs: number; isEveryRound?: true; run: (round: n
  * Scrolls from the first key to the last at 200 px per frame. The result is rounded because the browser's timestamps
  * have 0.1 ms of jitter.
  */
-const LONGEST_FRAME = `(async () => {
+const LONGEST_FRAME_SCRIPT = `(async () => {
   const frame = () => new Promise(requestAnimationFrame);
   const list = document.querySelector('.list');
   const end = list.scrollHeight;
@@ -38,7 +38,10 @@ export const webConsole: Figure = {
     await tab.signIn(world.stack.secrets.adminToken, 'minions');
     await tab.sees(/50,0\d\d/u);
     const rows: Row[] = [];
-    for (const { what, goalMs, isEveryRound, run } of [...readingTrials(tab), ...liveTrials(tab, world)]) {
+    for (const { what, goalMs, isEveryRound, run } of [
+      ...createReadTrials(tab),
+      ...createLiveTrials(tab, world),
+    ]) {
       report(what);
       const ours = spreadOf(await Array.fromAsync({ length: repeats }, (_, round) => run(round)));
       rows.push({
@@ -56,18 +59,20 @@ export const webConsole: Figure = {
   },
 };
 
-function readingTrials(tab: Tab): Trial[] {
+function createReadTrials(tab: Tab): Trial[] {
   const filter = (screen: string) => async (round: number) => {
     await tab.go(screen);
     await tab.sees(/50,0\d\d/u);
     await tab.page.getByLabel('Filter by name').focus();
-    return await timeUntil(tab, `node-${9999 - round}.example`, () =>
+    return await measureUntilVisible(tab, `node-${9999 - round}.example`, () =>
       tab.page.keyboard.insertText(`e-${9999 - round}.`),
     );
   };
   const open = async () => {
     await tab.go('nowhere');
-    const ms = await timeUntil(tab, 'backup_window', () => tab.page.evaluate(`location.hash = '#/${BIG}'`));
+    const ms = await measureUntilVisible(tab, 'backup_window', () =>
+      tab.page.evaluate(`location.hash = '#/${BIG}'`),
+    );
     await settle(tab.page);
     return ms;
   };
@@ -77,26 +82,26 @@ function readingTrials(tab: Tab): Trial[] {
       what: 'longest frame while scrolling',
       goalMs: 50,
       isEveryRound: true,
-      run: () => open().then(() => tab.page.evaluate<number>(LONGEST_FRAME)),
+      run: () => open().then(() => tab.page.evaluate<number>(LONGEST_FRAME_SCRIPT)),
     },
     { what: 'filter of 50,000 minions', goalMs: 300, run: filter('minions') },
     { what: 'filter of 50,000 members', goalMs: 300, run: filter('collections/fleet') },
   ];
 }
 
-function liveTrials(tab: Tab, world: TestStack): Trial[] {
+function createLiveTrials(tab: Tab, world: TestStack): Trial[] {
   const write = writeEstate(world.api);
   const change = async (round: number) => {
     await tab.go('activity');
     await settle(tab.page);
-    return await timeUntil(tab, 'Show 1 new', () =>
+    return await measureUntilVisible(tab, 'Show 1 new', () =>
       write.pillar({ tgt_type: 'collection', collection_id: 'shops' }, `key_${round}`, 1n),
     );
   };
   const fail = async (round: number) => {
     await tab.go('health');
     await writeHook(world, 'exit 1');
-    return await timeUntil(tab, `new-${round}.example`, () =>
+    return await measureUntilVisible(tab, `new-${round}.example`, () =>
       write.minion(MASTER, `new-${round}.example`, []),
     );
   };
@@ -107,7 +112,11 @@ function liveTrials(tab: Tab, world: TestStack): Trial[] {
 }
 
 /** Returns the milliseconds from `act` until the first frame that shows `text`. Gives up after a minute. */
-async function timeUntil({ page }: Tab, text: string, act: () => Promise<unknown>): Promise<number> {
+async function measureUntilVisible(
+  { page }: Tab,
+  text: string,
+  act: () => Promise<unknown>,
+): Promise<number> {
   const startedMs = performance.now();
   await act();
   await page.evaluate(`(async () => {

@@ -16,42 +16,43 @@ export const effects: Figure = {
     await using bench = await startBenchStack('sqlite');
     await bench.addMaster('m');
     await fillMinions(bench.place);
-    const create = (body: object) =>
+    const createPillar = (body: object) =>
       bench.api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', ...body }));
-    const db = (await create({ name: 'db', value: { host: 'db.example' } })).headers.get('location') ?? '';
-    await create({ name: 'app', outline: { host: { '!ref': 'db:host' } } });
-    const time = async (method: string, body: unknown, expected: number) => {
+    const dbRoute =
+      (await createPillar({ name: 'db', value: { host: 'db.example' } })).headers.get('location') ?? '';
+    await createPillar({ name: 'app', outline: { host: { '!ref': 'db:host' } } });
+    const timeRequest = async (method: string, body: unknown, expectedStatus: number) => {
       const times: number[] = [];
       for (let round = 0; round <= repeats; round++) {
-        const headers = { 'if-match': (await bench.api.call('GET', db)).headers.get('etag') ?? '' };
+        const headers = { 'if-match': (await bench.api.call('GET', dbRoute)).headers.get('etag') ?? '' };
         const startMs = performance.now();
         const { status } = await bench.api.send(
           method,
-          db,
+          dbRoute,
           body === undefined ? undefined : fromPlain(body),
           headers,
         );
-        if (status !== expected) throw new Error(`${method} returned status ${status}`);
+        if (status !== expectedStatus) throw new Error(`${method} returned status ${status}`);
         if (round > 0) times.push(performance.now() - startMs);
       }
       return spreadOf(times);
     };
-    const refused = await time('DELETE', undefined, 409);
-    const passed = await time('PUT', { value: { host: 'other.example' } }, 200);
+    const refusedMs = await timeRequest('DELETE', undefined, 409);
+    const passedMs = await timeRequest('PUT', { value: { host: 'other.example' } }, 200);
     const row = { unit: 'ms', better: 'lower' } satisfies Partial<Row>;
-    const goal = { text: `≤ ${GOAL_MS} ms`, met: refused.median <= GOAL_MS };
+    const goal = { text: `≤ ${GOAL_MS} ms`, met: refusedMs.median <= GOAL_MS };
     return [
-      { ...row, what: 'refusing to delete a pillar that 100,000 minions refer to', ours: refused, goal },
-      { ...row, what: 'changing that pillar, checked for every minion', ours: passed },
+      { ...row, what: 'refusing to delete a pillar that 100,000 minions refer to', ours: refusedMs, goal },
+      { ...row, what: 'changing that pillar, checked for every minion', ours: passedMs },
     ];
   },
 };
 
-async function fillMinions(place: string): Promise<void> {
-  await using store = await openFilled(place);
-  for (let at = 0; at < MINIONS; at += LIMITS.pageRows) {
+async function fillMinions(storeLocation: string): Promise<void> {
+  await using store = await openFilled(storeLocation);
+  for (let offset = 0; offset < MINIONS; offset += LIMITS.pageRows) {
     const mutations = Array.from({ length: LIMITS.pageRows }, (_, i) => {
-      const record = { master: 'm', id: filledMinion(at + i), collections: [], registeredBy: 'bench' };
+      const record = { master: 'm', id: filledMinion(offset + i), collections: [], registeredBy: 'bench' };
       return { kind: 'minion.put', expect: 'absent', record } as const;
     });
     await store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });

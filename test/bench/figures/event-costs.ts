@@ -20,56 +20,56 @@ export const eventCosts: Figure = {
 };
 
 async function measureSubscribers({ repeats, trialMs }: BenchOptions): Promise<Row[]> {
-  await using owned = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   const { ours, floor } = await interleave(repeats, {
-    ours: await prepareCosts(owned, SUBSCRIBERS, trialMs),
-    floor: await prepareCosts(owned, 1, trialMs),
+    ours: await prepareCosts(resources, SUBSCRIBERS, trialMs),
+    floor: await prepareCosts(resources, 1, trialMs),
   });
   const common = { unit: 'CPU ms', better: 'lower', floorIs: 'one subscriber' } as const;
-  const rowOf = (what: string, cost: keyof typeof ours) =>
+  const buildRow = (what: string, cost: keyof typeof ours) =>
     against({ ...common, what, ours: ours[cost], floor: floor[cost] }, { atMost: 2 });
   return [
-    rowOf(`an idle second, ${SUBSCRIBERS} subscribers`, 'idleMs'),
-    rowOf(`an event that 1 of ${SUBSCRIBERS} subscribers wants`, 'eventMs'),
+    buildRow(`an idle second, ${SUBSCRIBERS} subscribers`, 'idleMs'),
+    buildRow(`an event that 1 of ${SUBSCRIBERS} subscribers wants`, 'eventMs'),
   ];
 }
 
 /** @returns a trial that measures the CPU time of the whole installation */
 async function prepareCosts(
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   subscribers: number,
   ms: number,
 ): Promise<() => Promise<{ idleMs: number; eventMs: number }>> {
-  const { stack } = owner.use(await startEventStack());
-  const send = await overNats(owner, await registerRing(stack, subscribers));
+  const { stack } = resources.use(await startEventStack());
+  const send = await overNats(resources, await registerRing(stack, subscribers));
   const { nats, exchange, redis, kms, sink, hooks, api, mergers } = stack;
-  const pids = [nats, exchange, redis, kms, sink, hooks, api, ...mergers].flatMap((one) => one?.pid ?? []);
-  const usedUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
-  const msPerSecond = async (work: () => Promise<unknown>) => {
-    const before = usedUs();
+  const pids = [nats, exchange, redis, kms, sink, hooks, api, ...mergers].flatMap((part) => part?.pid ?? []);
+  const readCpuUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+  const measureCpuMsPerSecond = async (work: () => Promise<unknown>) => {
+    const before = readCpuUs();
     await work();
-    return (usedUs() - before) / ms;
+    return (readCpuUs() - before) / ms;
   };
   const publish = async () => {
     const { failures } = await pace({ perSecond: PER_SECOND, ms }, () => send(0));
     if (failures.length > 0) throw failures[0];
   };
   return async () => {
-    const idleMs = await msPerSecond(() => delay(ms));
-    return { idleMs, eventMs: ((await msPerSecond(publish)) - idleMs) / PER_SECOND };
+    const idleMs = await measureCpuMsPerSecond(() => delay(ms));
+    return { idleMs, eventMs: ((await measureCpuMsPerSecond(publish)) - idleMs) / PER_SECOND };
   };
 }
 
 /** @throws if a write is refused */
 async function measureFlood({ repeats, trialMs: ms }: BenchOptions): Promise<Row> {
-  await using owned = new AsyncDisposableStack();
-  const { stack, api } = owned.use(await startEventStack({ ...NO_RATE_LIMIT, API_ROLE: 'api' }));
-  await startSiblings(owned, stack.api, 1, { API_ROLE: 'events' });
-  const send = await overNats(owned, await registerRing(stack, 4));
-  let written = 0;
+  await using resources = new AsyncDisposableStack();
+  const { stack, api } = resources.use(await startEventStack({ ...NO_RATE_LIMIT, API_ROLE: 'api' }));
+  await startSiblings(resources, stack.api, 1, { API_ROLE: 'events' });
+  const send = await overNats(resources, await registerRing(stack, 4));
+  let writeCount = 0;
   const write = () =>
     drive({ concurrency: 1, ms }, () =>
-      writeEstate(api).pillar({ tgt_type: 'root' }, `p${written++}`, 'a value'),
+      writeEstate(api).pillar({ tgt_type: 'root' }, `p${writeCount++}`, 'a value'),
     );
   const { ours, floor } = await interleave(repeats, {
     ours: async () => (await Promise.all([write(), drive({ concurrency: 64, ms }, send)]))[0],

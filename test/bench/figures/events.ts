@@ -8,7 +8,7 @@ import {
   startEventStack,
 } from '../parts/event-services.ts';
 
-const AT_ONCE = 128;
+const CONCURRENCY = 128;
 
 /** Measures the overhead of validating, storing and copying an event, compared with JetStream alone. */
 export const events: Figure = {
@@ -16,11 +16,11 @@ export const events: Figure = {
   about:
     'events from one service to one subscriber over NATS, compared with a bare JetStream publisher and consumer',
   async measure({ repeats, trialMs }) {
-    await using owned = new AsyncDisposableStack();
-    const { stack } = owned.use(await startEventStack(NO_RATE_LIMIT));
-    const send = await overNats(owned, await registerRing(stack, 1));
-    const sendBare = await overNats(owned, await startBareQueues(owned, 1));
-    const load = { concurrency: AT_ONCE, ms: trialMs };
+    await using resources = new AsyncDisposableStack();
+    const { stack } = resources.use(await startEventStack(NO_RATE_LIMIT));
+    const send = await overNats(resources, await registerRing(stack, 1));
+    const sendBare = await overNats(resources, await startBareQueues(resources, 1));
+    const load = { concurrency: CONCURRENCY, ms: trialMs };
     const { ours, floor } = await interleave(repeats, {
       ours: () => drive(load, send),
       floor: () => drive(load, sendBare),

@@ -18,7 +18,7 @@ const MINIONS = 10_000;
 const ROOT_PILLARS = 10;
 const BATCH = 500;
 const VALUE = fromPlain({ port: 8080, hosts: ['a.example', 'b.example'], text: 'x'.repeat(120) });
-const LONG = { limitMs: 300_000, everyMs: 50 };
+const LONG_WAIT = { limitMs: 300_000, everyMs: 50 };
 
 type Generation = { id: string; ended_at: string; updated_count: bigint | number };
 
@@ -34,41 +34,44 @@ export const generations: Figure = {
     const credentials = await bench.addMaster(MASTER);
     {
       await using store = await openFilled(bench.place);
-      await fill(store);
+      await fillStore(store);
     }
     options.report(`${MINIONS} minions, with ${ROOT_PILLARS} shared pillars and one pillar each`);
     const write = writeEstate(bench.api);
     const { pid } = await write.pillar({ tgt_type: 'root' }, 'motd', 'round 0');
-    await generationAfter(bench, '', MINIONS);
-    const one = await measureOne(bench, bench.connect(credentials), options);
-    const all = await measureAll(bench, pid, options);
-    return [...one, ...all];
+    await waitForGeneration(bench, '', MINIONS);
+    const minionRows = await measureMinionChange(bench, bench.connect(credentials), options);
+    const rootRows = await measureRootChange(bench, pid, options);
+    return [...minionRows, ...rootRows];
   },
 };
 
 /** Writes directly to the store, because HTTP would take minutes. A later change over HTTP makes everything compile. */
-async function fill(store: EstateStore): Promise<void> {
+async function fillStore(store: EstateStore): Promise<void> {
   const write = (mutations: readonly Mutation[]) =>
     store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });
-  const create = (place: Pick<PillarRecord, 'tgtType' | 'tgtId' | 'pillarenv'>, name: string): Mutation => ({
+  const buildCreateMutation = (
+    target: Pick<PillarRecord, 'tgtType' | 'tgtId' | 'pillarenv'>,
+    name: string,
+  ): Mutation => ({
     kind: 'pillar.create',
-    record: { pid: randomUUID(), ...place, name, value: VALUE, isSecret: false },
+    record: { pid: randomUUID(), ...target, name, value: VALUE, isSecret: false },
   });
-  await write(Array.from({ length: ROOT_PILLARS }, (_, i) => create(rootTarget, `pillar_${i}`)));
-  for (let at = 0; at < MINIONS; at += BATCH) {
-    const ids = Array.from({ length: BATCH }, (_, i) => filledMinion(at + i));
+  await write(Array.from({ length: ROOT_PILLARS }, (_, i) => buildCreateMutation(rootTarget, `pillar_${i}`)));
+  for (let offset = 0; offset < MINIONS; offset += BATCH) {
+    const ids = Array.from({ length: BATCH }, (_, i) => filledMinion(offset + i));
     await write(
       ids.map((id) => {
         const record = { master: MASTER, id, collections: [], registeredBy: 'bench' };
         return { kind: 'minion.put', expect: 'absent', record };
       }),
     );
-    await write(ids.map((id) => create(minionTarget(id, MASTER), 'of_minion')));
+    await write(ids.map((id) => buildCreateMutation(minionTarget(id, MASTER), 'of_minion')));
   }
 }
 
 /** Waits for a generation that is newer than `after` and updated exactly `count` minions. */
-async function generationAfter({ api }: BenchStack, after: string, count: number): Promise<Generation> {
+async function waitForGeneration({ api }: BenchStack, after: string, count: number): Promise<Generation> {
   return await waitFor(
     'the generation',
     async () => {
@@ -76,29 +79,33 @@ async function generationAfter({ api }: BenchStack, after: string, count: number
       const { items } = toPlain(value ?? null) as unknown as { items: Generation[] };
       return items.find(({ id, updated_count }) => id > after && Number(updated_count) === count);
     },
-    LONG,
+    LONG_WAIT,
   );
 }
 
-function lasted({ id, ended_at }: Generation): number {
+function getDurationMs({ id, ended_at }: Generation): number {
   return Date.parse(ended_at) - Date.parse(id);
 }
 
-async function measureOne(bench: BenchStack, bridge: BridgeClient, options: BenchOptions): Promise<Row[]> {
+async function measureMinionChange(
+  bench: BenchStack,
+  bridge: BridgeClient,
+  options: BenchOptions,
+): Promise<Row[]> {
   const minionId = filledMinion(17);
   const write = writeEstate(bench.api);
   const target = { tgt_type: 'minion', master: MASTER, minion_id: minionId };
   const { pid } = await write.pillar(target, 'own', 'round 0');
-  let last = await generationAfter(bench, '', 1);
+  let last = await waitForGeneration(bench, '', 1);
   const [ours, merges, hooks]: [number[], number[], number[]] = [[], [], []];
   for (let round = 1; round <= 2 * options.repeats; round++) {
     await write.update(pid, `round ${round}`);
-    last = await generationAfter(bench, last.id, 1);
-    ours.push(lasted(last));
-    hooks.push(await hookTime(bench, last.id));
-    const beganMs = performance.now();
+    last = await waitForGeneration(bench, last.id, 1);
+    ours.push(getDurationMs(last));
+    hooks.push(await fetchHookDurationMs(bench, last.id));
+    const startMs = performance.now();
     await bridge.ask({ minionId, pillarenv: 'auto', ttlMs: 10_000 });
-    merges.push(performance.now() - beganMs);
+    merges.push(performance.now() - startMs);
   }
   const [row, merge, hook] = [spreadOf(ours), spreadOf(merges), spreadOf(hooks)];
   return [
@@ -116,35 +123,42 @@ async function measureOne(bench: BenchStack, bridge: BridgeClient, options: Benc
 }
 
 /** Looks up how many milliseconds the hooks at the end of a generation took. */
-async function hookTime({ api }: BenchStack, generation: string): Promise<number> {
+async function fetchHookDurationMs({ api }: BenchStack, generation: string): Promise<number> {
   const { value } = await api.call('GET', '/hooks/runs?limit=5&event=policy-generation-finished');
   type Run = { run: string; begun_at: string; ended_at: string };
   const { items } = toPlain(value ?? null) as unknown as { items: Run[] };
-  const run = items.find((one) => one.run.includes(generation));
+  const run = items.find((candidate) => candidate.run.includes(generation));
   return run === undefined ? 0 : Date.parse(run.ended_at) - Date.parse(run.begun_at);
 }
 
-async function measureAll(bench: BenchStack, pid: string, { repeats, report }: BenchOptions): Promise<Row[]> {
+async function measureRootChange(
+  bench: BenchStack,
+  pid: string,
+  { repeats, report }: BenchOptions,
+): Promise<Row[]> {
   // Remove the hooks so that only Colonnade's own time is measured.
   for (const event of ['policy-generation-finished', 'policy-generation-failed']) {
     await rm(path.join(bench.stack.hooksDir, event, '50-salt-refresh-pillar'), { force: true });
   }
   const write = writeEstate(bench.api);
-  const text = await policyText(bench);
+  const text = await readPolicyText(bench);
   await using dir = await tempDir('bench-floor');
   const [ours, synced, bare]: [number[], number[], number[]] = [[], [], []];
   let last = '';
   for (let round = 0; round <= Math.min(repeats, 3); round++) {
-    const before = (await generationAfter(bench, '', last === '' ? 1 : MINIONS)).id;
+    const before = (await waitForGeneration(bench, '', last === '' ? 1 : MINIONS)).id;
     await write.update(pid, `another round ${round}`);
-    const generation = await generationAfter(bench, before, MINIONS);
+    const generation = await waitForGeneration(bench, before, MINIONS);
     last = generation.id;
-    const floors = [await bareLoop(dir.path, text, true), await bareLoop(dir.path, text, false)];
+    const baselineRates = [
+      await measureBareWrites(dir.path, text, true),
+      await measureBareWrites(dir.path, text, false),
+    ];
     if (round === 0) continue;
-    ours.push(MINIONS / (lasted(generation) / 1000));
-    synced.push(floors[0] as number);
-    bare.push(floors[1] as number);
-    report(`round ${round}: ${lasted(generation)} ms`);
+    ours.push(MINIONS / (getDurationMs(generation) / 1000));
+    synced.push(baselineRates[0] as number);
+    bare.push(baselineRates[1] as number);
+    report(`round ${round}: ${getDurationMs(generation)} ms`);
   }
   const common = { unit: 'minions/s', better: 'higher', ours: spreadOf(ours) } as const;
   return [
@@ -168,16 +182,16 @@ async function measureAll(bench: BenchStack, pid: string, { repeats, report }: B
   ];
 }
 
-async function policyText({ stack }: BenchStack): Promise<string> {
+async function readPolicyText({ stack }: BenchStack): Promise<string> {
   const file = path.join(stack.dir, 'hooks', 'share', MASTER, filledMinion(0), 'rules', 'pillar.json');
   await using handle = await open(file);
   return await handle.readFile('utf8');
 }
 
 /** @returns minions per second */
-async function bareLoop(dir: string, text: string, sync: boolean): Promise<number> {
+async function measureBareWrites(dir: string, text: string, sync: boolean): Promise<number> {
   const names = Array.from({ length: MINIONS }, (_, i) => path.join(dir, `m-${i}`));
-  const beganMs = performance.now();
+  const startMs = performance.now();
   const work = async () => {
     for (let base = names.pop(); base !== undefined; base = names.pop()) {
       const next = path.join(base, 'rules.new');
@@ -192,5 +206,5 @@ async function bareLoop(dir: string, text: string, sync: boolean): Promise<numbe
     }
   };
   await Promise.all(Array.from({ length: 4 }, work));
-  return MINIONS / ((performance.now() - beganMs) / 1000);
+  return MINIONS / ((performance.now() - startMs) / 1000);
 }

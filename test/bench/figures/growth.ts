@@ -45,18 +45,18 @@ async function compareSizes(store: BenchStore, options: BenchOptions): Promise<R
   const rows: Row[] = [];
   for (const [i, { what, needs, trial: ours }] of large.entries()) {
     const measure = async () => {
-      const found = await interleave(repeats, { ours, floor: (small[i] as (typeof small)[number]).trial });
-      const [ofLarge, ofSmall] = [found.ours.ms, found.floor.ms];
+      const results = await interleave(repeats, { ours, floor: (small[i] as (typeof small)[number]).trial });
+      const [largeMs, smallMs] = [results.ours.ms, results.floor.ms];
       // A run takes minutes, so report each figure as soon as it is ready.
-      report(`${what}: ${ofSmall.median.toFixed(1)} ms, then ${ofLarge.median.toFixed(1)} ms`);
+      report(`${what}: ${smallMs.median.toFixed(1)} ms, then ${largeMs.median.toFixed(1)} ms`);
       const title = `${STORE_NAMES[store]}, ${minions.toLocaleString('en')} minions: ${what}`;
       const row = against(
         {
           what: title,
           unit: 'CPU ms',
           better: 'lower',
-          ours: ofLarge,
-          floor: ofSmall,
+          ours: largeMs,
+          floor: smallMs,
           floorIs: `${MINIONS.small} minions`,
         },
         needs === undefined
@@ -79,15 +79,15 @@ async function prepareTrials(bench: BenchStack, minions: number, { trialMs, repo
   await fillGrowingEstate(bench, shape);
   report(`filled an estate with ${minions} minions`);
   const pids = [stack.api.pid, stack.sink.pid, ...storePids];
-  const usedMs = () => pids.reduce((sum, pid) => sum + processorUs(pid), childrenUs()) / 1000;
+  const readCpuMs = () => pids.reduce((sum, pid) => sum + processorUs(pid), childrenUs()) / 1000;
   // A trial is limited by CPU time, so that a busy machine gives it as many samples as an idle one.
   const repeat = async ({ prepare, run }: Operation) => {
     let [ms, runs] = [0, 0];
     for (; ms < trialMs / 10; runs++) {
       await prepare?.();
-      const beforeMs = usedMs();
+      const beforeMs = readCpuMs();
       await run();
-      ms += usedMs() - beforeMs;
+      ms += readCpuMs() - beforeMs;
     }
     return { ms: ms / runs };
   };
@@ -95,10 +95,10 @@ async function prepareTrials(bench: BenchStack, minions: number, { trialMs, repo
   // The background jobs are still catching up with the new estate, which would be charged to the first operations.
   await bench.api.call('GET', '/health');
   const isIdle = async () => {
-    const beforeMs = usedMs();
+    const beforeMs = readCpuMs();
     await sleep(IDLE.duringMs);
-    return usedMs() - beforeMs < IDLE.usedMs;
+    return readCpuMs() - beforeMs < IDLE.usedMs;
   };
   await waitFor('the background jobs', isIdle, { limitMs: IDLE.limitMs });
-  return operations.map((one) => ({ ...one, trial: () => repeat(one) }));
+  return operations.map((operation) => ({ ...operation, trial: () => repeat(operation) }));
 }

@@ -14,7 +14,7 @@ import { createHeapProbe } from '../parts/heaps.ts';
 const MASTER = 'main';
 const MINIONS = Array.from({ length: 500 }, (_, index) => `host-${index}.example`);
 const MERGES_PER_ROUND = 2000;
-const AT_ONCE = 250;
+const CONCURRENCY = 250;
 const SETTLE_MS = 5000;
 
 /** Looks for leaks, by comparing each service's live heap after some work and after ten times as much. */
@@ -41,14 +41,14 @@ async function measureStore(store: BenchStore, { large, report }: BenchOptions):
     await runRound(merges / MERGES_PER_ROUND);
     if (merges % step !== 0) continue;
     await delay(SETTLE_MS);
-    const now = await Promise.all(services.map(({ pid }) => probe.readMiB(pid)));
-    report(`${store}, ${merges} merges: ${now.map((size) => size.toFixed(1)).join(', ')} MiB`);
-    sizes.push(now);
+    const currentSizes = await Promise.all(services.map(({ pid }) => probe.readMiB(pid)));
+    report(`${store}, ${merges} merges: ${currentSizes.map((size) => size.toFixed(1)).join(', ')} MiB`);
+    sizes.push(currentSizes);
   }
   return services.map(({ name }, index) => {
-    const own = sizes.map((all) => Number(all[index]));
+    const serviceSizes = sizes.map((sample) => Number(sample[index]));
     const what = `${name} on ${store}, heap after ${(10 * step).toLocaleString('en')} merges`;
-    const [ours, floor] = [spreadOf(own.slice(-1)), spreadOf(own.slice(0, 1))];
+    const [ours, floor] = [spreadOf(serviceSizes.slice(-1)), spreadOf(serviceSizes.slice(0, 1))];
     const floorIs = 'after a tenth of them';
     return against({ what, unit: 'MiB', better: 'lower', ours, floor, floorIs }, { atMost: 1.1 });
   });
@@ -57,24 +57,24 @@ async function measureStore(store: BenchStore, { large, report }: BenchOptions):
 /** During each round of sealed merges, a shared secret changes, and one minion gains a pillar and loses it again. */
 async function prepareRounds(bench: BenchStack): Promise<(round: number) => Promise<unknown>> {
   const credentials = await bench.addMaster(MASTER);
-  const bridges = Array.from({ length: AT_ONCE }, () => bench.connectSealed(credentials));
+  const bridges = Array.from({ length: CONCURRENCY }, () => bench.connectSealed(credentials));
   const write = writeEstate(bench.api);
   await fillBenchEstate(bench.api, MASTER);
   for (const id of MINIONS) await write.minion(MASTER, id, ['role']);
   const shared = await write.pillar({ tgt_type: 'collection', collection_id: 'role' }, 'rotated', '0', true);
-  const minionAt = (turn: number) => String(MINIONS[turn % MINIONS.length]);
+  const pickMinion = (index: number) => String(MINIONS[index % MINIONS.length]);
   const change = async (round: number) => {
     const route = `/pillars/${shared.pid}`;
     const etag = String((await bench.api.call('GET', route)).headers.get('etag'));
     await bench.api.call('POST', `${route}/replace`, { value: String(round) }, { 'if-match': etag });
-    const target = { tgt_type: 'minion', master: MASTER, minion_id: minionAt(round) };
+    const target = { tgt_type: 'minion', master: MASTER, minion_id: pickMinion(round) };
     await write.remove((await write.pillar(target, `brief_${round}`, 'x', true)).pid);
   };
   return (round) => {
-    let left = MERGES_PER_ROUND;
-    const asking = bridges.map(async (bridge) => {
-      while (left-- > 0) await askForPillar(bridge, minionAt(left));
+    let remaining = MERGES_PER_ROUND;
+    const workers = bridges.map(async (bridge) => {
+      while (remaining-- > 0) await askForPillar(bridge, pickMinion(remaining));
     });
-    return Promise.all([change(round), ...asking]);
+    return Promise.all([change(round), ...workers]);
   };
 }

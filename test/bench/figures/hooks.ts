@@ -21,15 +21,15 @@ export const hooks: Figure = {
     for (let i = 0; i < HOOKS; i++) files.push(await folder.add(String(i).padStart(3, '0'), 'exit 0'));
     using store = openRunStore(path.join(dir.path, 'hooks.sqlite'));
     let run = 0;
-    const found = await interleave(repeats, {
-      ours: () => timed(() => folder.run()),
+    const results = await interleave(repeats, {
+      ours: () => timePerHook(() => folder.run()),
       noted: () => {
         run += 1;
         const ledger = store.ledger({ id: String(run), event: 'bench', subject: 'bench' });
-        return timed(() => folder.run({}, { ledger }));
+        return timePerHook(() => folder.run({}, { ledger }));
       },
-      floor: () => timed(() => bareSpawns(files, folder.path)),
-      runParts: () => timed(() => promisify(execFile)('run-parts', ['--regex=.*', folder.path])),
+      floor: () => timePerHook(() => spawnDirectly(files, folder.path)),
+      runParts: () => timePerHook(() => promisify(execFile)('run-parts', ['--regex=.*', folder.path])),
     });
     const common = { unit: 'ms/hook', better: 'lower' } as const;
     return [
@@ -37,8 +37,8 @@ export const hooks: Figure = {
         {
           what: 'hooks, 100 trivial ones',
           ...common,
-          ours: found.ours.ms,
-          floor: found.floor.ms,
+          ours: results.ours.ms,
+          floor: results.floor.ms,
           floorIs: 'spawning each hook with pipes and waiting for it',
         },
         { atMost: 1.3 },
@@ -46,29 +46,29 @@ export const hooks: Figure = {
       {
         what: 'hooks, each noted before and after',
         ...common,
-        ours: found.noted.ms,
-        floor: found.ours.ms,
+        ours: results.noted.ms,
+        floor: results.ours.ms,
         floorIs: 'the same without recording the runs',
         note: 'three SQLite transactions for each hook, two of them synced, so that none runs twice',
       },
       {
         what: 'hooks, beside run-parts',
         ...common,
-        ours: found.ours.ms,
-        floor: found.runParts.ms,
+        ours: results.ours.ms,
+        floor: results.runParts.ms,
         floorIs: "Debian's run-parts, a C program that uses vfork",
       },
     ];
   },
 };
 
-async function timed(work: () => Promise<unknown>): Promise<{ ms: number }> {
+async function timePerHook(work: () => Promise<unknown>): Promise<{ ms: number }> {
   const startedMs = performance.now();
   await work();
   return { ms: (performance.now() - startedMs) / HOOKS };
 }
 
-async function bareSpawns(files: readonly string[], cwd: string): Promise<void> {
+async function spawnDirectly(files: readonly string[], cwd: string): Promise<void> {
   for (const file of files) {
     const child = spawn(file, [], { cwd, env: {}, stdio: ['ignore', 'pipe', 'pipe'] });
     child.stdout.resume();

@@ -34,41 +34,41 @@ export const identity: Figure = {
     await using stack = new AsyncDisposableStack();
     const { path: dir } = stack.use(await tempDir('bench-identity'));
     const store = stack.use(await openSqliteStore({ path: path.join(dir, 'estate.sqlite') }));
-    await makeTask(store);
+    await createTask(store);
     const { publicKey, privateKey } = generateKeyPairSync('ed25519');
     const keys = { issuer: async () => ISSUER, find: async () => ({ alg: 'EdDSA', publicKey }) as const };
     const verify = createWorkloadVerifier({ keys, audience: WORKLOAD_AUDIENCE });
-    const view = stack.use(await openView());
+    const view = stack.use(await openTaskView());
     const tokens = await Promise.all(Array.from({ length: TOKENS }, () => sign(privateKey)));
-    let at = 0;
-    const next = () => {
-      at = (at + 1) % TOKENS;
-      return tokens[at] ?? '';
+    let index = 0;
+    const nextToken = () => {
+      index = (index + 1) % TOKENS;
+      return tokens[index] ?? '';
     };
-    const [again = ''] = tokens;
+    const [repeatedToken = ''] = tokens;
     const rules = {
       algorithms: ['EdDSA'],
       issuer: ISSUER,
       audience: WORKLOAD_AUDIENCE,
       typ: WORKLOAD_TOKEN_TYP,
     };
-    const found = await inTurns(repeats, trialMs, {
-      bare: () => jwtVerify(next(), publicKey, rules),
-      view: async () => view.requireLive((await verify(next())).sub.slice('task:'.length)),
-      store: async () => askStore(store, (await verify(next())).sub),
-      again: async () => askStore(store, (await verify(again)).sub),
+    const rates = await inTurns(repeats, trialMs, {
+      bare: () => jwtVerify(nextToken(), publicKey, rules),
+      view: async () => view.requireLive((await verify(nextToken())).sub.slice('task:'.length)),
+      store: async () => assertTaskActive(store, (await verify(nextToken())).sub),
+      again: async () => assertTaskActive(store, (await verify(repeatedToken)).sub),
     });
-    const row = { unit: 'tokens/s', better: 'higher', floor: found.bare } as const;
+    const row = { unit: 'tokens/s', better: 'higher', floor: rates.bare } as const;
     const floorIs = 'jose checking only the signature and the RFC 7519 claims';
     return [
-      ['verify, the state by a view of 10,000 tasks', found.view] as const,
-      ['verify, the state by the estate (SQLite)', found.store] as const,
-      ['the same, of a token that came before', found.again] as const,
+      ['verify, the state by a view of 10,000 tasks', rates.view] as const,
+      ['verify, the state by the estate (SQLite)', rates.store] as const,
+      ['the same, of a token that came before', rates.again] as const,
     ].map(([what, ours]) => against({ ...row, floorIs, what, ours }, { atLeast: 0.7 }));
   },
 };
 
-async function askStore(store: Pick<EstateStore, 'getTask'>, sub: string): Promise<void> {
+async function assertTaskActive(store: Pick<EstateStore, 'getTask'>, sub: string): Promise<void> {
   const task = await store.getTask(sub.slice('task:'.length));
   if (task?.state !== 'created') throw new Error('the task is not active');
 }
@@ -87,15 +87,15 @@ function sign(privateKey: ReturnType<typeof generateKeyPairSync>['privateKey']):
 }
 
 /** Opens a task view like the one in crypto-kms, backed by a simulated bucket with a heartbeat. */
-async function openView() {
+async function openTaskView() {
   const payload = encode(zTaskEntry, { v: 1, live: true, expires_at_ms: null });
-  const tasks = Array.from({ length: TASKS }, (_, at) => (at === 0 ? TASK : `task-${at}`));
-  const entries = tasks.map((id, at) => ({ subject: taskStateSubject(id), seq: at + 1, payload }));
+  const tasks = Array.from({ length: TASKS }, (_, index) => (index === 0 ? TASK : `task-${index}`));
+  const entries = tasks.map((id, index) => ({ subject: taskStateSubject(id), seq: index + 1, payload }));
   let seq = TASKS;
   const read = async (afterSeq: number) => {
     seq += 1;
-    const beat = { subject: TASK_BEAT_SUBJECT, seq, payload: encode(zTaskBeat, { v: 1, count: seq }) };
-    return [...entries.slice(afterSeq), beat];
+    const heartbeat = { subject: TASK_BEAT_SUBJECT, seq, payload: encode(zTaskBeat, { v: 1, count: seq }) };
+    return [...entries.slice(afterSeq), heartbeat];
   };
   const taskView = createTaskView({ read });
   const view = { ...taskView, ...startJob({ everyMs: 500, run: taskView.refresh }) };
@@ -108,7 +108,7 @@ async function openView() {
   return view;
 }
 
-async function makeTask(store: Awaited<ReturnType<typeof openSqliteStore>>): Promise<void> {
+async function createTask(store: Awaited<ReturnType<typeof openSqliteStore>>): Promise<void> {
   const minions = [{ master: 'm1', id: 'web-1' }];
   const master = { id: 'm1', envs: [], tokenIds: [], onUnknownMinion: 'register' } as const;
   const minion = { master: 'm1', id: 'web-1', collections: [], registeredBy: 'bench' };

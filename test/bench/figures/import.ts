@@ -27,19 +27,19 @@ export const importing: Figure = {
     const [estate, bare] = [client.db(), client.db(nameDatabase())];
     await copyIndexes(estate, bare);
     let round = 0;
-    const rateOf = async (what: string, work: () => Promise<void>) => {
+    const measureRate = async (label: string, work: () => Promise<void>) => {
       const startedMs = performance.now();
       await work();
       const seconds = (performance.now() - startedMs) / 1000;
-      report(`${what}: ${seconds.toFixed(1)} s`);
+      report(`${label}: ${seconds.toFixed(1)} s`);
       return { perSecond: PILLARS / seconds };
     };
     const { ours, floor } = await interleave(repeats, {
-      ours: () => rateOf('import', () => importPillars(bench.api, ids, `round_${++round}_`)),
+      ours: () => measureRate('import', () => importPillars(bench.api, ids, `round_${++round}_`)),
       async floor() {
-        const written = await readWritten(estate, `round_${round}_`);
-        return await rateOf('bulkWrite', async () => {
-          for (const [name, documents] of written)
+        const documentsByCollection = await readImportedDocuments(estate, `round_${round}_`);
+        return await measureRate('bulkWrite', async () => {
+          for (const [name, documents] of documentsByCollection)
             await bare.collection(name).bulkWrite(documents.map((document) => ({ insertOne: { document } })));
         });
       },
@@ -87,14 +87,14 @@ async function copyIndexes(from: Db, to: Db): Promise<void> {
  * Reads the documents of the pillars whose names start with `prefix`, grouped by MongoDB collection.
  * @throws if any are missing
  */
-async function readWritten(estate: Db, prefix: string): Promise<Map<string, Document[]>> {
-  const written = new Map<string, Document[]>();
+async function readImportedDocuments(estate: Db, prefix: string): Promise<Map<string, Document[]>> {
+  const documentsByCollection = new Map<string, Document[]>();
   for (const name of COLLECTIONS) {
     const cursor = estate.collection(name).find({ name: { $regex: `^${prefix}` } }, { promoteLongs: false });
     const documents = await cursor.toArray();
     if (documents.length !== PILLARS)
       throw new Error(`found ${documents.length} documents in ${name} after the import`);
-    written.set(name, documents);
+    documentsByCollection.set(name, documents);
   }
-  return written;
+  return documentsByCollection;
 }

@@ -20,7 +20,7 @@ const MINIONS = { small: 1000, usual: 10_000, large: 100_000 };
 const MASTERS = 10;
 const WORKERS = 25;
 const GOAL = 1.3;
-const WARMING_MERGES = 2000;
+const WARM_UP_MERGES = 2000;
 const DAY_MS = 86_400_000;
 /** A prime stride visits every minion while keeping consecutive requests far apart. */
 const STRIDE = 7919;
@@ -31,13 +31,13 @@ type Estate = {
   /** Returns a different minion on each call. */
   next(): { master: string; id: string; bridge: BridgeClient };
 };
-type Work = { what: string; run: (estate: Estate) => Promise<unknown> };
+type Operation = { what: string; run: (estate: Estate) => Promise<unknown> };
 
 const get = ({ bench }: Estate, path: string) => bench.api.call('GET', path);
 const post = ({ bench }: Estate, path: string, body: Value) => bench.api.call('POST', path, body);
 const list = (estate: Estate, filter: Value) => post(estate, '/pillars/list', filter);
 
-function someMinion(estate: Estate) {
+function nextMinionTarget(estate: Estate) {
   const { master, id } = estate.next();
   return { tgt_type: 'minion', master, minion_id: id };
 }
@@ -48,7 +48,12 @@ function merge(estate: Estate) {
 }
 
 function write(estate: Estate) {
-  return post(estate, '/pillars', { ...someMinion(estate), name: randomUUID(), value: 'x', is_secret: true });
+  return post(estate, '/pillars', {
+    ...nextMinionTarget(estate),
+    name: randomUUID(),
+    value: 'x',
+    is_secret: true,
+  });
 }
 
 /** Reads every page of a minion's pillars, as the console's editor does. */
@@ -63,7 +68,7 @@ async function searchScopes(estate: Estate): Promise<void> {
 }
 
 /** The requests that the console's overview sends for an admin, except for the audit log search. */
-const OVERVIEW = [
+const OVERVIEW_ROUTES = [
   '/whoami',
   '/health',
   '/inventories?state=pending',
@@ -71,28 +76,31 @@ const OVERVIEW = [
   '/proposals?state=overridden&limit=500',
 ];
 
-function recentChanges(estate: Estate) {
+function fetchRecentChanges(estate: Estate) {
   const since = new Date(Date.now() - DAY_MS).toISOString();
   return get(estate, `/audit?kind=change&notes=show&limit=50&since=${since}`);
 }
 
 /** Writes come last, because they would displace the storm as the newest records in the audit log. */
-const WORK: readonly Work[] = [
+const OPERATIONS: readonly Operation[] = [
   {
     what: 'first screen: health and what waits',
-    run: (e) => Promise.all(OVERVIEW.map((path) => get(e, path))),
+    run: (estate) => Promise.all(OVERVIEW_ROUTES.map((path) => get(estate, path))),
   },
-  { what: 'first screen: the changes of the last day', run: recentChanges },
+  { what: 'first screen: the changes of the last day', run: fetchRecentChanges },
   { what: 'a merge', run: merge },
-  { what: 'a page of minions', run: (e) => get(e, '/minions') },
-  { what: "a page of a collection's members", run: (e) => get(e, '/minions?collection=role') },
-  { what: 'a page of pillars', run: (e) => list(e, {}) },
-  { what: "a minion's pillars", run: (e) => list(e, someMinion(e)) },
-  { what: 'the pillars of base', run: (e) => list(e, { tgt_type: 'root' }) },
+  { what: 'a page of minions', run: (estate) => get(estate, '/minions') },
+  { what: "a page of a collection's members", run: (estate) => get(estate, '/minions?collection=role') },
+  { what: 'a page of pillars', run: (estate) => list(estate, {}) },
+  { what: "a minion's pillars", run: (estate) => list(estate, nextMinionTarget(estate)) },
+  { what: 'the pillars of base', run: (estate) => list(estate, { tgt_type: 'root' }) },
   { what: 'a search in two scopes', run: searchScopes },
-  { what: 'the counts of minions', run: (e) => get(e, '/counts') },
+  { what: 'the counts of minions', run: (estate) => get(estate, '/counts') },
   { what: 'a write of a secret', run: write },
-  { what: "a write of a minion's pillar, then health", run: (e) => write(e).then(() => get(e, '/health')) },
+  {
+    what: "a write of a minion's pillar, then health",
+    run: (estate) => write(estate).then(() => get(estate, '/health')),
+  },
 ];
 
 /** Compares two complete installations on MongoDB that differ only in their number of minions. */
@@ -106,98 +114,109 @@ export const largeEstate: Figure = {
     const small = await fillEstate(smallBench, MINIONS.small, options);
     await askAll(small.masters);
     const [first] = small.masters as [AskingMaster];
-    await warmMerges(first.bridges[0] as BridgeClient, WARMING_MERGES, first.minions);
+    await warmMerges(first.bridges[0] as BridgeClient, WARM_UP_MERGES, first.minions);
     // Try every request now, so that a failure shows up before the slow fill.
-    for (const { run } of WORK) await run(small);
+    for (const { run } of OPERATIONS) await run(small);
     report('the small estate is ready');
     await using largeBench = await startBenchStack('mongo');
     const large = await fillEstate(largeBench, minions, options);
     const rows: Row[] = [];
     // A run takes minutes, so report each figure as soon as it is ready.
-    const keep = (row: Row) => {
-      const beside = row.floor ? `, compared with ${row.floor.median.toFixed(1)}` : '';
-      report(`${row.what}: ${row.ours.median.toFixed(1)} ${row.unit}${beside}. ${row.note ?? ''}`);
-      rows.push({ ...row, what: titleOf(minions, row.what) });
+    const addRow = (row: Row) => {
+      const comparison = row.floor ? `, compared with ${row.floor.median.toFixed(1)}` : '';
+      report(`${row.what}: ${row.ours.median.toFixed(1)} ${row.unit}${comparison}. ${row.note ?? ''}`);
+      rows.push({ ...row, what: formatTitle(minions, row.what) });
     };
-    keep(single('disk of one member', 'MiB', (await diskOfMongo(largeBench.place)) / 2 ** 20));
-    keep(await timeOnce(large, 'the first health check', () => get(large, '/health')));
-    keep(await timeOnce(large, 'the first counts of minions', () => get(large, '/counts')));
-    keep(await timeOnce(large, `all ask once, ${MASTERS * WORKERS} at a time`, () => askAll(large.masters)));
-    for (const row of await measureMemory(largeBench)) keep(row);
-    for (const work of WORK) keep(await compare(work, large, small, options));
+    addRow(buildSingleValueRow('disk of one member', 'MiB', (await diskOfMongo(largeBench.place)) / 2 ** 20));
+    addRow(await timeOnce(large, 'the first health check', () => get(large, '/health')));
+    addRow(await timeOnce(large, 'the first counts of minions', () => get(large, '/counts')));
+    addRow(
+      await timeOnce(large, `all ask once, ${MASTERS * WORKERS} at a time`, () => askAll(large.masters)),
+    );
+    for (const row of await measureMemory(largeBench)) addRow(row);
+    for (const operation of OPERATIONS) addRow(await compare(operation, large, small, options));
     return rows;
   },
 };
 
 async function compare(
-  { what, run }: Work,
+  { what, run }: Operation,
   large: Estate,
   small: Estate,
   { repeats, trialMs }: BenchOptions,
 ): Promise<Row> {
   // Some `health` calls wait a second for the other processes, and one of those would fill a shorter round.
-  const found = await inTurns(repeats, trialMs, { ours: () => run(large), floor: () => run(small) });
-  const processorMs = async (estate: Estate) => {
+  const rates = await inTurns(repeats, trialMs, { ours: () => run(large), floor: () => run(small) });
+  const measureCpuMs = async (estate: Estate) => {
     const load = () => drive({ concurrency: 1, ms: trialMs / 2 }, () => run(estate));
-    const { all = 0 } = await withProcessorTime(Object.fromEntries(pidsOf(estate).entries()), load);
+    const { all = 0 } = await withProcessorTime(Object.fromEntries(listProcessIds(estate).entries()), load);
     return (all / 1000).toFixed(1);
   };
-  const note = `processor time ${await processorMs(large)} ms, compared with ${await processorMs(small)} ms`;
+  const note = `processor time ${await measureCpuMs(large)} ms, compared with ${await measureCpuMs(small)} ms`;
   const floorIs = `the same with ${MINIONS.small.toLocaleString('en')} minions`;
-  const times = { ours: toMs(found.ours), floor: toMs(found.floor) };
+  const times = { ours: toMs(rates.ours), floor: toMs(rates.floor) };
   return against({ what, unit: 'ms', better: 'lower', ...times, floorIs, note }, { atMost: GOAL });
 }
 
 async function fillEstate(bench: BenchStack, count: number, { report }: BenchOptions): Promise<Estate> {
   const masters: AskingMaster[] = [];
-  for (let m = 0; m < MASTERS; m++) {
-    const credentials = await bench.addMaster(`m${m}`);
+  for (let masterIndex = 0; masterIndex < MASTERS; masterIndex++) {
+    const credentials = await bench.addMaster(`m${masterIndex}`);
     masters.push({
       id: credentials.master,
       bridges: Array.from({ length: WORKERS }, () => bench.connectSealed(credentials)),
-      minions: Array.from({ length: count / MASTERS }, (_, i) => `minion-${m}-${i}.example`),
+      minions: Array.from({ length: count / MASTERS }, (_, i) => `minion-${masterIndex}-${i}.example`),
     });
   }
   await fillBenchEstate(bench.api, 'm0');
-  const all = masters.flatMap(({ id: master, minions, bridges: [bridge] }) =>
+  const allMinions = masters.flatMap(({ id: master, minions, bridges: [bridge] }) =>
     minions.map((id) => ({ master, id, bridge: bridge as BridgeClient })),
   );
-  const minions = all.map(({ master, id }) => ({ master, id, collections: ['role'] }));
+  const minions = allMinions.map(({ master, id }) => ({ master, id, collections: ['role'] }));
   await fillMongo(bench.place, minions, report);
   // Filling the store does not advance the estate's clock, so make a change to invalidate the cached health check.
   await bench.addMaster('last');
   let calls = 0;
-  return { bench, masters, next: () => all[(calls++ * STRIDE) % count] as (typeof all)[number] };
+  return {
+    bench,
+    masters,
+    next: () => allMinions[(calls++ * STRIDE) % count] as (typeof allMinions)[number],
+  };
 }
 
 /** Returns the process IDs of all the servers and services in an installation. */
-function pidsOf({ bench: { stack, storePids } }: Estate): number[] {
+function listProcessIds({ bench: { stack, storePids } }: Estate): number[] {
   const { api, mergers, kms, sink, hooks, nats, redis } = stack;
   return [...storePids, ...[api, ...mergers, kms, sink, hooks, nats, redis].map(({ pid }) => pid)];
 }
 
 async function timeOnce(estate: Estate, what: string, run: () => Promise<unknown>): Promise<Row> {
-  const usedS = () => pidsOf(estate).reduce((sum, pid) => sum + processorUs(pid), 0) / 1e6;
-  const [startedMs, beforeS] = [performance.now(), usedS()];
+  const readCpuSeconds = () => listProcessIds(estate).reduce((sum, pid) => sum + processorUs(pid), 0) / 1e6;
+  const [startedMs, beforeS] = [performance.now(), readCpuSeconds()];
   await run();
-  const row = single(what, 's', (performance.now() - startedMs) / 1000);
-  return { ...row, note: `processor time ${(usedS() - beforeS).toFixed(1)} s` };
+  const row = buildSingleValueRow(what, 's', (performance.now() - startedMs) / 1000);
+  return { ...row, note: `processor time ${(readCpuSeconds() - beforeS).toFixed(1)} s` };
 }
 
 async function measureMemory({ stack: { api, mergers }, storePids }: BenchStack): Promise<Row[]> {
-  const largest = async (pids: readonly number[]) => Math.max(...(await Promise.all(pids.map(residentMiB))));
+  const readLargestMiB = async (pids: readonly number[]) =>
+    Math.max(...(await Promise.all(pids.map(residentMiB))));
   return [
-    single('memory of the largest mongod', 'MiB', await largest(storePids)),
-    single('memory of pillar-merger', 'MiB', await largest(mergers.map(({ pid }) => pid))),
-    single('memory of pillar-api', 'MiB', await residentMiB(api.pid)),
+    buildSingleValueRow('memory of the largest mongod', 'MiB', await readLargestMiB(storePids)),
+    buildSingleValueRow(
+      'memory of pillar-merger',
+      'MiB',
+      await readLargestMiB(mergers.map(({ pid }) => pid)),
+    ),
+    buildSingleValueRow('memory of pillar-api', 'MiB', await residentMiB(api.pid)),
   ];
 }
 
-function single(what: string, unit: string, value: number): Row {
+function buildSingleValueRow(what: string, unit: string, value: number): Row {
   return { what, unit, better: 'lower', ours: spreadOf([value]) };
 }
 
-function titleOf(minions: number, what: string): string {
+function formatTitle(minions: number, what: string): string {
   const pillars = minions * OWN_PILLARS;
   return `${minions.toLocaleString('en')} minions, ${pillars.toLocaleString('en')} pillars: ${what}`;
 }

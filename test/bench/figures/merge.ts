@@ -6,21 +6,21 @@ import { askForPillar, type BenchStore, fillBenchEstate, startBenchStack } from 
 import { withProcessorTime } from '../parts/processor.ts';
 import { type Form, startSaltWorkers } from '../parts/salt-workers.ts';
 
-const ECHOES =
+const ECHO_BASELINE_LABEL =
   'two processes: a Redis Streams echo, a NATS echo, and five decryptions with bare `node:crypto`';
-const FLOOR_IS: Readonly<Record<BenchStore, string>> = {
-  sqlite: ECHOES,
-  mongo: `${ECHOES}, after a linearizable read from the same replica set`,
+const BASELINE_LABELS: Readonly<Record<BenchStore, string>> = {
+  sqlite: ECHO_BASELINE_LABEL,
+  mongo: `${ECHO_BASELINE_LABEL}, after a linearizable read from the same replica set`,
 };
 const SECRET_BYTES = 200;
-const MANY = 64;
+const CONCURRENCY = 64;
 const WARM_UP_MERGES = 20_000;
 /** Names the measured work that the baseline omits. See docs/operate/performance.md. */
-const ONE_REASON =
+const SERIAL_REASON =
   'a merge also reads the store and checks the token twice, and audit-sink writes its record on the same two cores';
 const SEALED_REASON =
   '`node:crypto` allocates a new native cipher and several buffers for each message, in both the merger and the client';
-const MANY_REASON =
+const CONCURRENT_REASON =
   'each group of merges also waits for a synced audit record, which audit-sink writes on the same two cores';
 
 /** Measures a merge over the bridge with 20 pillars in 5 scopes, 5 secrets and a 3 KB reply. */
@@ -45,31 +45,38 @@ async function measureStore(store: BenchStore, options: BenchOptions): Promise<R
   const replyBytes = JSON.stringify((await askForPillar(bridge)).pillar).length;
   report(`${store}: each reply is ${replyBytes} bytes`);
   const mongoUrl = store === 'mongo' ? bench.place : undefined;
-  await using floor = await startMergeFloor(replyBytes - SECRET_BYTES, { mongoUrl });
-  await using recorded = await startMergeFloor(replyBytes - SECRET_BYTES, { recorded: true, mongoUrl });
-  const pids = pidsOf(bench.stack);
-  const [one, many] = [
+  await using baseline = await startMergeFloor(replyBytes - SECRET_BYTES, { mongoUrl });
+  await using auditedBaseline = await startMergeFloor(replyBytes - SECRET_BYTES, {
+    recorded: true,
+    mongoUrl,
+  });
+  const pids = getProcessIds(bench.stack);
+  const [serialLoad, concurrentLoad] = [
     { concurrency: 1, ms: trialMs },
-    { concurrency: MANY, ms: trialMs },
+    { concurrency: CONCURRENCY, ms: trialMs },
   ];
   await warmUp(() => askForPillar(bridge));
   await warmUp(() => askForPillar(sealed));
-  await warmUp(floor.ask);
-  await warmUp(recorded.ask);
-  const atMany = await interleave(repeats, {
-    ours: () => withProcessorTime(pids, () => drive(many, () => askForPillar(bridge))),
-    sealed: () => withProcessorTime(pids, () => drive(many, () => askForPillar(sealed))),
-    floor: () => withProcessorTime(floor.pids, () => drive(many, floor.ask)),
+  await warmUp(baseline.ask);
+  await warmUp(auditedBaseline.ask);
+  const concurrentResults = await interleave(repeats, {
+    ours: () => withProcessorTime(pids, () => drive(concurrentLoad, () => askForPillar(bridge))),
+    sealed: () => withProcessorTime(pids, () => drive(concurrentLoad, () => askForPillar(sealed))),
+    floor: () => withProcessorTime(baseline.pids, () => drive(concurrentLoad, baseline.ask)),
   });
-  const atOne = await interleave(repeats, {
-    ours: () => drive(one, () => askForPillar(bridge)),
-    floor: () => drive(one, recorded.ask),
+  const serialResults = await interleave(repeats, {
+    ours: () => drive(serialLoad, () => askForPillar(bridge)),
+    floor: () => drive(serialLoad, auditedBaseline.ask),
   });
   return [
-    ...rowsAtOne(store, atOne),
-    ...rowsAtMany(store, atMany as Found),
-    processorRow(store, atMany, Object.keys(pids)),
-    sealedRow(store, { ours: atMany.sealed, floor: atMany.ours }, Object.keys(pids)),
+    ...buildSerialRows(store, serialResults),
+    ...buildConcurrentRows(store, concurrentResults as Results),
+    buildCpuRow(store, concurrentResults, Object.keys(pids)),
+    buildSealedRow(
+      store,
+      { ours: concurrentResults.sealed, floor: concurrentResults.ours },
+      Object.keys(pids),
+    ),
     ...(store === 'sqlite' ? [await measureSealWithSalt(bench.stack, credentials, options)] : []),
   ];
 }
@@ -83,30 +90,30 @@ async function measureSealWithSalt(
   credentials: MasterCredentials,
   { repeats, trialMs }: BenchOptions,
 ): Promise<Row> {
-  await using workers = await startSaltWorkers(stack, credentials, MANY);
-  const { client: _, ...pids } = pidsOf(stack);
+  await using workers = await startSaltWorkers(stack, credentials, CONCURRENCY);
+  const { client: _, ...pids } = getProcessIds(stack);
   const trial = (form: Form) => async () => {
     const cost = await withProcessorTime(pids, () => workers.ask(form, trialMs));
     return { ...cost, Salt: cost.workersUs, all: cost.all + cost.workersUs };
   };
-  const found = await interleave(repeats, { ours: trial('sealed'), floor: trial('plain') });
+  const results = await interleave(repeats, { ours: trial('sealed'), floor: trial('plain') });
   return {
-    ...sealedRow('sqlite', found, [...Object.keys(pids), 'Salt']),
-    what: `merge, sqlite, sealed by Salt's module, processor time at ${MANY}`,
+    ...buildSealedRow('sqlite', results, [...Object.keys(pids), 'Salt']),
+    what: `merge, sqlite, sealed by Salt's module, processor time at ${CONCURRENCY}`,
   };
 }
 
 /** V8 keeps optimizing for the first 20,000 merges, but real services run for weeks. `storm` covers the cold start. */
-async function warmUp(ask: () => Promise<unknown>): Promise<void> {
-  let left = WARM_UP_MERGES;
-  const askAll = async () => {
-    while (left-- > 0) await ask();
+async function warmUp(sendRequest: () => Promise<unknown>): Promise<void> {
+  let remaining = WARM_UP_MERGES;
+  const runWorker = async () => {
+    while (remaining-- > 0) await sendRequest();
   };
-  await Promise.all(Array.from({ length: MANY }, askAll));
+  await Promise.all(Array.from({ length: CONCURRENCY }, runWorker));
 }
 
 /** MongoDB's own processes are not counted. */
-function pidsOf({ mergers, kms, sink, nats, redis }: Stack) {
+function getProcessIds({ mergers, kms, sink, nats, redis }: Stack) {
   return {
     'pillar-merger': mergers[0]?.pid ?? 0,
     'crypto-kms': kms.pid,
@@ -117,26 +124,26 @@ function pidsOf({ mergers, kms, sink, nats, redis }: Stack) {
   };
 }
 
-type Found<Measure extends string = keyof Load> = Record<'ours' | 'floor', Record<Measure, Spread>>;
+type Results<Measure extends string = keyof Load> = Record<'ours' | 'floor', Record<Measure, Spread>>;
 
-function processorRow(store: BenchStore, { ours, floor }: Found<string>, processes: readonly string[]): Row {
+function buildCpuRow(store: BenchStore, { ours, floor }: Results<string>, processes: readonly string[]): Row {
   return {
-    what: `merge, ${store}, processor time at ${MANY}`,
+    what: `merge, ${store}, processor time at ${CONCURRENCY}`,
     unit: 'µs',
     better: 'lower',
     ours: ours.all as Spread,
     floor: floor.all,
-    floorIs: FLOOR_IS[store],
+    floorIs: BASELINE_LABELS[store],
     note: processes.map((name) => `${name} ${ours[name]?.median.toFixed(0)}`).join(', '),
   };
 }
 
-function sealedRow(store: BenchStore, found: Found<string>, processes: readonly string[]): Row {
+function buildSealedRow(store: BenchStore, results: Results<string>, processes: readonly string[]): Row {
   return against(
     {
-      ...processorRow(store, found, processes),
-      what: `merge, ${store}, sealed, processor time at ${MANY}`,
-      floor: found.floor.all as Spread,
+      ...buildCpuRow(store, results, processes),
+      what: `merge, ${store}, sealed, processor time at ${CONCURRENCY}`,
+      floor: results.floor.all as Spread,
       floorIs: 'the same merge, not sealed',
       reason: SEALED_REASON,
     },
@@ -144,8 +151,12 @@ function sealedRow(store: BenchStore, found: Found<string>, processes: readonly 
   );
 }
 
-function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
-  const row = { unit: 'ms', better: 'lower', floorIs: `${FLOOR_IS[store]}, and one synced publish` } as const;
+function buildSerialRows(store: BenchStore, { ours, floor }: Results): Row[] {
+  const row = {
+    unit: 'ms',
+    better: 'lower',
+    floorIs: `${BASELINE_LABELS[store]}, and one synced publish`,
+  } as const;
   const tail = ours.p99Ms.median / ours.p50Ms.median;
   return [
     against(
@@ -154,7 +165,7 @@ function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
         what: `merge, ${store}, p50 at 1`,
         ours: ours.p50Ms,
         floor: floor.p50Ms,
-        reason: ONE_REASON,
+        reason: SERIAL_REASON,
       },
       { atMost: 1.5 },
     ),
@@ -169,21 +180,26 @@ function rowsAtOne(store: BenchStore, { ours, floor }: Found): Row[] {
   ];
 }
 
-function rowsAtMany(store: BenchStore, { ours, floor }: Found): Row[] {
-  const row = { unit: '/s', better: 'higher', floorIs: FLOOR_IS[store], floor: floor.perSecond } as const;
-  const what = `merge, ${store}, at ${MANY}`;
+function buildConcurrentRows(store: BenchStore, { ours, floor }: Results): Row[] {
+  const row = {
+    unit: '/s',
+    better: 'higher',
+    floorIs: BASELINE_LABELS[store],
+    floor: floor.perSecond,
+  } as const;
+  const what = `merge, ${store}, at ${CONCURRENCY}`;
   return [
     against(
-      { ...row, what, ours: ours.perSecond, reason: MANY_REASON },
+      { ...row, what, ours: ours.perSecond, reason: CONCURRENT_REASON },
       { atLeast: store === 'mongo' ? 0.65 : 0.6 },
     ),
     {
-      what: `merge, ${store}, p99 at ${MANY}`,
+      what: `merge, ${store}, p99 at ${CONCURRENCY}`,
       unit: 'ms',
       better: 'lower',
       ours: ours.p99Ms,
       floor: floor.p99Ms,
-      floorIs: FLOOR_IS[store],
+      floorIs: BASELINE_LABELS[store],
     },
   ];
 }

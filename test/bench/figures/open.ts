@@ -10,8 +10,8 @@ const CONCURRENCY = 16;
 /** The batch sizes of a typical merge and of a large one. */
 const SMALL = 5;
 const LARGE = 100;
-const LOOP_IS = 'a bare `node:crypto` loop on one core, which parses nothing';
-const BAO_IS = 'OpenBao transit, decrypt';
+const LOOP_LABEL = 'a bare `node:crypto` loop on one core, which parses nothing';
+const BAO_LABEL = 'OpenBao transit, decrypt';
 /** This reason applies to batches of 100 on one core. */
 const BAO_REASON =
   'OpenBao needs one AES-GCM operation per item and uses every core. Colonnade needs two, because each value has its own key, and `node:crypto` takes 6 µs to set up each one. Run more crypto-kms processes to use more cores';
@@ -35,43 +35,48 @@ export const open: Figure = {
       const sealed = await bao.seal(
         Array.from({ length: size }, () => Buffer.from(SECRET).toString('base64')),
       );
-      const found = await interleave(options.repeats, {
-        bundled: () => itemsPerSecond(options, size, ours.openBundled),
-        ours: () => itemsPerSecond(options, size, ours.open),
-        bao: () => itemsPerSecond(options, size, () => bao.open(sealed)),
-        bare: async () => ({ perSecond: bareLoop(options.trialMs) }),
+      const results = await interleave(options.repeats, {
+        bundled: () => measureItemRate(options, size, ours.openBundled),
+        ours: () => measureItemRate(options, size, ours.open),
+        bao: () => measureItemRate(options, size, () => bao.open(sealed)),
+        bare: async () => ({ perSecond: measureBareDecryption(options.trialMs) }),
       });
-      rows.push(...rowsOf(size, found));
+      rows.push(...buildRows(size, results));
       await ours.bus[Symbol.asyncDispose]();
     }
     return rows;
   },
 };
 
-type Found = Record<'bundled' | 'ours' | 'bao' | 'bare', { perSecond: Spread }>;
+type Results = Record<'bundled' | 'ours' | 'bao' | 'bare', { perSecond: Spread }>;
 
-function rowsOf(size: number, { bundled, ours, bao, bare }: Found): Row[] {
+function buildRows(size: number, { bundled, ours, bao, bare }: Results): Row[] {
   const what = `open, batches of ${size}, ${CONCURRENCY} at once`;
-  const row = { unit: 'items/s', better: 'higher', floor: bao.perSecond, floorIs: BAO_IS } as const;
+  const row = { unit: 'items/s', better: 'higher', floor: bao.perSecond, floorIs: BAO_LABEL } as const;
   const goal = size === LARGE ? { called: 'level', atLeast: 0.9 } : { called: 'ahead', atLeast: 1 };
-  const first = { ...row, ours: ours.perSecond };
-  const loop = { ...first, what: `${what}, without a bundle`, floor: bare.perSecond, floorIs: LOOP_IS };
+  const unbundledRow = { ...row, ours: ours.perSecond };
+  const loopRow = {
+    ...unbundledRow,
+    what: `${what}, without a bundle`,
+    floor: bare.perSecond,
+    floorIs: LOOP_LABEL,
+  };
   return [
     against({ ...row, what: `${what}, and OpenBao`, ours: bundled.perSecond, reason: BUNDLED_REASON }, goal),
-    against({ ...first, what: `${what}, without a bundle, and OpenBao`, reason: BAO_REASON }, goal),
-    size === LARGE ? against({ ...loop, reason: LOOP_REASON }, { atLeast: 0.7 }) : loop,
+    against({ ...unbundledRow, what: `${what}, without a bundle, and OpenBao`, reason: BAO_REASON }, goal),
+    size === LARGE ? against({ ...loopRow, reason: LOOP_REASON }, { atLeast: 0.7 }) : loopRow,
   ];
 }
 
-async function itemsPerSecond({ trialMs }: BenchOptions, size: number, work: () => Promise<unknown>) {
+async function measureItemRate({ trialMs }: BenchOptions, size: number, work: () => Promise<unknown>) {
   const { perSecond } = await drive({ concurrency: CONCURRENCY, ms: trialMs }, work);
   return { perSecond: perSecond * size };
 }
 
-function bareLoop(ms: number): number {
+function measureBareDecryption(ms: number): number {
   const kek = kekOf(randomBytes(32).toString('base64'));
   const envelopes = Array.from({ length: 100 }, (_, i) =>
     makeEnvelope(kek, `minion:${BENCH_MINION}:secret_${i}`, SECRET),
   );
-  return loop(ms, () => void envelopes.map((one) => openEnvelope(kek, one)), envelopes.length);
+  return loop(ms, () => void envelopes.map((envelope) => openEnvelope(kek, envelope)), envelopes.length);
 }

@@ -13,17 +13,17 @@ const range = (length: number) => Array.from({ length }, (_, i) => i);
 const hosts = Object.fromEntries(
   range(SITES * REFERENCES_PER_SITE).map((i) => [`h${i}`, `host-${i}.example`]),
 );
-const passwordOf = (site: number) => `password-${site}`.padEnd(32, 'x');
+const buildPassword = (site: number) => `password-${site}`.padEnd(32, 'x');
 
-function sitesWith(fieldsOf: (site: number) => object, upstreamOf: (host: string) => unknown) {
-  const siteOf = (site: number) => ({
+function buildSites(getFields: (site: number) => object, getUpstream: (host: string) => unknown) {
+  const buildSite = (site: number) => ({
     ...Object.fromEntries(
       range(SETTINGS).map((i) => [`setting_${i}`, `value ${i} of site ${site}`.padEnd(52, '.')]),
     ),
-    ...fieldsOf(site),
-    upstreams: range(REFERENCES_PER_SITE).map((i) => upstreamOf(`h${site * REFERENCES_PER_SITE + i}`)),
+    ...getFields(site),
+    upstreams: range(REFERENCES_PER_SITE).map((i) => getUpstream(`h${site * REFERENCES_PER_SITE + i}`)),
   });
-  return fromPlain(Object.fromEntries(range(SITES).map((site) => [`site_${site}`, siteOf(site)])));
+  return fromPlain(Object.fromEntries(range(SITES).map((site) => [`site_${site}`, buildSite(site)])));
 }
 
 export const outlines: Figure = {
@@ -34,30 +34,30 @@ export const outlines: Figure = {
     await using bench = await startBenchStack('sqlite');
     const bridge = bench.connect(await bench.addMaster('m1'));
     const write = writeEstate(bench.api);
-    const own = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
+    const toMinionTarget = (id: string) => ({ tgt_type: 'minion', master: 'm1', minion_id: id });
     for (const id of ['outlined', 'literal']) await write.minion('m1', id, []);
     await write.pillar({ tgt_type: 'root' }, 'hosts', hosts);
-    const outline = sitesWith(
-      (site) => ({ password: { '!secret': passwordOf(site) } }),
+    const outline = buildSites(
+      (site) => ({ password: { '!secret': buildPassword(site) } }),
       (host) => ({ '!ref': `hosts:${host}` }),
     );
-    await bench.api.call('POST', '/pillars', { ...own('outlined'), name: 'sites', outline });
+    await bench.api.call('POST', '/pillars', { ...toMinionTarget('outlined'), name: 'sites', outline });
     await write.pillar(
-      own('literal'),
+      toMinionTarget('literal'),
       'sites',
-      sitesWith(
+      buildSites(
         () => ({}),
         (host) => hosts[host],
       ),
     );
     for (const site of range(SITES))
-      await write.pillar(own('literal'), `password_${site}`, passwordOf(site), true);
+      await write.pillar(toMinionTarget('literal'), `password_${site}`, buildPassword(site), true);
 
-    const trialOf = (minionId: string) => () =>
+    const createTrial = (minionId: string) => () =>
       drive({ concurrency: 1, ms: trialMs }, () => askForPillar(bridge, minionId));
     const { ours, floor } = await interleave(repeats, {
-      ours: trialOf('outlined'),
-      floor: trialOf('literal'),
+      ours: createTrial('outlined'),
+      floor: createTrial('literal'),
     });
     return [
       against(

@@ -19,8 +19,8 @@ import {
 import { type Peer, type Peers, startPeers } from '../parts/peer-modules.ts';
 
 const run = promisify(execFile);
-const salt = path.join(import.meta.dirname, '..', '..', 'salt');
-const modules = path.join(import.meta.dirname, '..', '..', '..', 'infra', 'salt', 'colonnade_salt');
+const saltDir = path.join(import.meta.dirname, '..', '..', 'salt');
+const modulesDir = path.join(import.meta.dirname, '..', '..', '..', 'infra', 'salt', 'colonnade_salt');
 const LIBRARIES = [
   'saltext-redis==1.0.2',
   'redis==8.1.0',
@@ -31,14 +31,14 @@ const LIBRARIES = [
 ];
 const ROUNDS = 5;
 /** The number of consecutive compiles before the next module gets its turn. */
-const ROW = 11;
+const CONSECUTIVE_COMPILES = 11;
 const PILLARS = 20;
 const GOAL_MS = 4;
 /** A result within 10% counts as a tie, as in `open`. */
-const LEVEL = 1.1;
+const TIE_RATIO = 1.1;
 const MONGO_GOAL = 0.7;
 const FLOOR_REPLY_BYTES = 3000;
-const WARMING_MERGES = 20_000;
+const WARM_UP_MERGES = 20_000;
 /** Roughly how long Colonnade sits idle while the other modules take their turns. */
 const PAUSE_MS = 3000;
 const PAUSES = 5;
@@ -57,34 +57,34 @@ export const peers: Figure = {
     const pillars = Object.fromEntries(
       Array.from({ length: PILLARS }, (_, i) => [`pillar_${i}`, { n: i, ratio: 0.5, text: 'x'.repeat(150) }]),
     );
-    await using salts = await startPeers(dir, BENCH_MINION, pillars, python.command, report);
-    await writeMasterConfig(dir, Object.values(salts.peers));
-    const time = (store: BenchStore, others: Peers['peers']) =>
-      timeStore(store, others, python, dir, options);
-    const found = await time('sqlite', salts.peers);
-    const onMongo = await rowsOrNone('ext_pillar on mongo', options, async () => {
-      const { vault } = salts.peers;
-      return [mongoRow(await time('mongo', vault === undefined ? {} : { vault }), vault)];
+    await using saltPeers = await startPeers(dir, BENCH_MINION, pillars, python.command, report);
+    await writeMasterConfig(dir, Object.values(saltPeers.peers));
+    const time = (store: BenchStore, peerModules: Peers['peers']) =>
+      timeStore(store, peerModules, python, dir, options);
+    const timings = await time('sqlite', saltPeers.peers);
+    const mongoRows = await rowsOrNone('ext_pillar on mongo', options, async () => {
+      const { vault } = saltPeers.peers;
+      return [buildMongoRow(await time('mongo', vault === undefined ? {} : { vault }), vault)];
     });
-    return [...toRows(found, salts), ...onMongo, await afterPause(found, repeats)];
+    return [...toRows(timings, saltPeers), ...mongoRows, await measureAfterPause(timings, repeats)];
   },
 };
 
 /** Starts Colonnade on a store, and lets its module take turns with the others. */
 async function timeStore(
   store: BenchStore,
-  others: Peers['peers'],
+  peerModules: Peers['peers'],
   python: Python,
   dir: string,
   { repeats, report }: BenchOptions,
-): Promise<Found> {
+): Promise<Timings> {
   await using bench = await startBenchStack(store);
   const credentials = await bench.addMaster('m1');
   const { redisPassword, redisUser, token } = credentials;
   await fillBenchEstate(bench.api, 'm1');
-  await warmMerges(bench.connectSealed(credentials), WARMING_MERGES);
-  await secretFile(path.join(dir, 'password'), redisPassword);
-  await secretFile(path.join(dir, 'token'), token);
+  await warmMerges(bench.connectSealed(credentials), WARM_UP_MERGES);
+  await writeSecretFile(path.join(dir, 'password'), redisPassword);
+  await writeSecretFile(path.join(dir, 'token'), token);
   const { host, port } = bench.stack.redis;
   const colonnade = {
     master: 'm1',
@@ -98,15 +98,15 @@ async function timeStore(
   };
   const entries = {
     colonnade: [{ colonnade }],
-    ...Object.fromEntries(Object.entries(others).map(([name, peer]) => [name, peer.entries])),
+    ...Object.fromEntries(Object.entries(peerModules).map(([name, peer]) => [name, peer.entries])),
   };
-  const found: Found = { inRow: new Map(), first: [] };
+  const timings: Timings = { inRow: new Map(), first: [] };
   for (let i = 0; i < repeats; i++) {
     const { inRow, first } = await timeOnce(python, dir, entries, report);
-    for (const [name, median] of inRow) found.inRow.set(name, [...(found.inRow.get(name) ?? []), median]);
-    found.first.push(first);
+    for (const [name, median] of inRow) timings.inRow.set(name, [...(timings.inRow.get(name) ?? []), median]);
+    timings.first.push(first);
   }
-  return found;
+  return timings;
 }
 
 type Python = { command: string; env: NodeJS.ProcessEnv };
@@ -115,12 +115,12 @@ type Python = { command: string; env: NodeJS.ProcessEnv };
  * Each round's time in milliseconds: `inRow` for every module's consecutive compiles, and `first` for Colonnade's first
  * compile after a pause.
  */
-type Found = { inRow: Map<string, number[]>; first: number[] };
+type Timings = { inRow: Map<string, number[]>; first: number[] };
 
-function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
+function toRows({ inRow }: Timings, { peers: peerModules, missing }: Peers): Row[] {
   const ours = spreadOf(inRow.get('colonnade') ?? []);
-  const silent = Object.keys(others).filter((name) => !inRow.has(name));
-  const without = [...missing, ...silent.map((name) => `${name}: returned no pillar`)];
+  const failedPeers = Object.keys(peerModules).filter((name) => !inRow.has(name));
+  const unavailablePeers = [...missing, ...failedPeers.map((name) => `${name}: returned no pillar`)];
   const row = { unit: 'ms', better: 'lower', ours } as const;
   const rows: Row[] = [
     {
@@ -128,19 +128,21 @@ function toRows({ inRow }: Found, { peers: others, missing }: Peers): Row[] {
       what: 'time in ext_pillar, 20 pillars, 5 secrets opened',
       goal: { text: `≤ ${GOAL_MS} ms`, met: ours.median <= GOAL_MS },
       reason: REASON,
-      ...(without.length === 0 ? {} : { note: `unavailable on this machine: ${without.join('; ')}` }),
+      ...(unavailablePeers.length === 0
+        ? {}
+        : { note: `unavailable on this machine: ${unavailablePeers.join('; ')}` }),
     },
   ];
-  for (const [name, { is: floorIs }] of Object.entries(others)) {
-    if (silent.includes(name)) continue;
+  for (const [name, { is: floorIs }] of Object.entries(peerModules)) {
+    if (failedPeers.includes(name)) continue;
     const floor = spreadOf(inRow.get(name) ?? []);
-    const goal = { text: `level: ≤ ${LEVEL} ×`, met: ours.median <= LEVEL * floor.median };
+    const goal = { text: `level: ≤ ${TIE_RATIO} ×`, met: ours.median <= TIE_RATIO * floor.median };
     rows.push({ ...row, what: `… and Salt's ${name}`, floor, floorIs, goal, reason: REASON });
   }
   return rows;
 }
 
-function mongoRow({ inRow }: Found, vault: Peer | undefined): Row {
+function buildMongoRow({ inRow }: Timings, vault: Peer | undefined): Row {
   const ours = spreadOf(inRow.get('colonnade') ?? []);
   const row = {
     what: "time in ext_pillar on MongoDB, and Salt's vault",
@@ -148,27 +150,27 @@ function mongoRow({ inRow }: Found, vault: Peer | undefined): Row {
     better: 'lower',
     ours,
   } as const;
-  const theirs = inRow.get('vault');
-  if (vault === undefined || theirs === undefined)
+  const vaultTimes = inRow.get('vault');
+  if (vault === undefined || vaultTimes === undefined)
     return { ...row, note: 'vault is unavailable on this machine' };
   const reason =
     'each merge waits for a linearizable read, which three MongoDB members on the same cores confirm';
-  return against({ ...row, floor: spreadOf(theirs), floorIs: vault.is, reason }, { atMost: MONGO_GOAL });
+  return against({ ...row, floor: spreadOf(vaultTimes), floorIs: vault.is, reason }, { atMost: MONGO_GOAL });
 }
 
 /**
  * Any process responds slowly after a few idle seconds, so this row's baseline pauses for as long as Colonnade does.
  */
-async function afterPause({ first }: Found, repeats: number): Promise<Row> {
-  await using floor = await startMergeFloor(FLOOR_REPLY_BYTES);
-  for (let i = 0; i < WARMING_MERGES; i++) await floor.ask();
+async function measureAfterPause({ first }: Timings, repeats: number): Promise<Row> {
+  await using baseline = await startMergeFloor(FLOOR_REPLY_BYTES);
+  for (let i = 0; i < WARM_UP_MERGES; i++) await baseline.ask();
   const medians: number[] = [];
   for (let i = 0; i < repeats; i++) {
     const times: number[] = [];
-    for (let n = 0; n < PAUSES; n++) {
+    for (let pause = 0; pause < PAUSES; pause++) {
       await sleep(PAUSE_MS);
       const startedMs = performance.now();
-      await floor.ask();
+      await baseline.ask();
       times.push(performance.now() - startedMs);
     }
     medians.push(spreadOf(times).median);
@@ -196,43 +198,43 @@ async function timeOnce(
 ): Promise<{ inRow: [string, number][]; first: number }> {
   const script = path.join(import.meta.dirname, '..', 'parts', 'time_pillars.py');
   const child = spawn(command, [script], { env, stdio: ['pipe', 'pipe', 'pipe'] });
-  const order = {
+  const request = {
     config: path.join(dir, 'master'),
     dir,
     minion: BENCH_MINION,
     least: PILLARS,
     entries,
     rounds: ROUNDS,
-    row: ROW,
+    row: CONSECUTIVE_COMPILES,
   };
-  child.stdin.end(JSON.stringify(order));
-  const [out, err] = await Promise.all([text(child.stdout), text(child.stderr)]);
-  if (out === '') throw new Error(err.slice(-2000));
+  child.stdin.end(JSON.stringify(request));
+  const [stdout, stderr] = await Promise.all([text(child.stdout), text(child.stderr)]);
+  if (stdout === '') throw new Error(stderr.slice(-2000));
   type Times = Record<string, number[]>;
-  const { times, first, failed } = JSON.parse(out) as {
+  const { times, first, failed } = JSON.parse(stdout) as {
     times: Times;
     first: Times;
     failed: Record<string, string>;
   };
   if (failed.colonnade !== undefined) throw new Error(failed.colonnade);
   // If one of Salt's modules does not work here, still measure the others.
-  for (const [name, why] of Object.entries(failed)) report(`${name} returned no pillar: ${why}`);
+  for (const [name, reason] of Object.entries(failed)) report(`${name} returned no pillar: ${reason}`);
   const working = Object.entries(times).filter(([name]) => failed[name] === undefined);
   return {
-    inRow: working.map(([name, taken]) => [name, spreadOf(taken).median]),
+    inRow: working.map(([name, durations]) => [name, spreadOf(durations).median]),
     first: spreadOf(first.colonnade ?? []).median,
   };
 }
 
 async function prepareSalt(dir: string, report: (text: string) => void): Promise<Python> {
   report('preparing Salt 3008 and the extensions that replace its former modules');
-  const requirements = await readRequirements(path.join(salt, 'requirements-3008.txt'));
+  const requirements = await readRequirements(path.join(saltDir, 'requirements-3008.txt'));
   const command = await ensureVenv('salt-3008', requirements);
   const lib = path.join(dir, 'lib');
   // Install the libraries separately, because the tests share Salt's virtual environment.
   await run(command, ['-m', 'pip', 'install', '--quiet', '--no-deps', '--target', lib, ...LIBRARIES]);
   // Salt treats paths outside its root directory as relative to it.
-  await cp(modules, path.join(dir, 'extmods'), { recursive: true });
+  await cp(modulesDir, path.join(dir, 'extmods'), { recursive: true });
   const version = await run(command, ['-c', 'import salt.version; print(salt.version.__version__)']);
   report(`Salt ${version.stdout.trim()}`);
   // Salt reloads a module on every compile, so let it cache bytecode as a real master would.
@@ -249,11 +251,11 @@ async function writeMasterConfig(dir: string, peers: readonly Peer[]): Promise<v
     extension_modules: path.join(dir, 'extmods'),
     log_level_logfile: 'quiet',
     user: 'root',
-    ...Object.assign({}, ...peers.map(({ config: own = {} }) => own)),
+    ...Object.assign({}, ...peers.map(({ config: peerConfig = {} }) => peerConfig)),
   };
   await writeFile(path.join(dir, 'master'), JSON.stringify(config));
 }
 
-async function secretFile(file: string, secret: string): Promise<void> {
+async function writeSecretFile(file: string, secret: string): Promise<void> {
   await writeFile(file, `${secret}\n`, { mode: 0o600 });
 }

@@ -9,10 +9,10 @@ import { filledMinion, openFilled } from '../parts/fill.ts';
 import { processorUs } from '../parts/processor.ts';
 
 const [SMALL, LARGE] = [10_000, 100_000];
-const DEEP = { [MERGE_OPTIONS]: { ntp: 'deep' } };
+const DEEP_MERGE_PILLARS = { [MERGE_OPTIONS]: { ntp: 'deep' } };
 const GOAL_MS = 2000;
 const GOAL_GROWTH = 12;
-const LONGEST_MS = 60_000;
+const MAX_PLAN_MS = 60_000;
 
 /**
  * Times a plan for a repository that owns `base`. Each minion overrides part of the pillar, so no two can share a
@@ -22,16 +22,19 @@ export const plan: Figure = {
   name: 'plan',
   about: 'planning a change to one value in base',
   async measure({ repeats }) {
-    await using few = await startBenchStack('sqlite');
-    await using many = await startBenchStack('sqlite');
-    const [ofFew, ofMany] = [await prepare(few, SMALL), await prepare(many, LARGE)];
-    const { small, large } = await interleave(repeats, { small: ofFew.plan, large: ofMany.plan });
-    const { planMs, mergesMs } = await planWhileMerging(ofMany);
+    await using smallBench = await startBenchStack('sqlite');
+    await using largeBench = await startBenchStack('sqlite');
+    const [smallTrials, largeTrials] = [
+      await prepareTrials(smallBench, SMALL),
+      await prepareTrials(largeBench, LARGE),
+    ];
+    const { small, large } = await interleave(repeats, { small: smallTrials.plan, large: largeTrials.plan });
+    const { planMs, mergesMs } = await planWhileMerging(largeTrials);
     const row = { unit: 'ms', better: 'lower' } satisfies Partial<Row>;
-    const within = (ms: number, { median }: Spread) => ({ text: `≤ ${ms} ms`, met: median <= ms });
-    const grown = (what: string, of: keyof typeof small) =>
+    const buildTimeGoal = (ms: number, { median }: Spread) => ({ text: `≤ ${ms} ms`, met: median <= ms });
+    const buildGrowthRow = (what: string, metric: keyof typeof small) =>
       against(
-        { ...row, what, ours: large[of], floor: small[of], floorIs: 'for 10,000' },
+        { ...row, what, ours: large[metric], floor: small[metric], floorIs: 'for 10,000' },
         { atMost: GOAL_GROWTH },
       );
     const merges = spreadOf(mergesMs);
@@ -40,11 +43,16 @@ export const plan: Figure = {
         ...row,
         what: 'planning a value of base for 10,000 minions',
         ours: small.ms,
-        goal: within(GOAL_MS, small.ms),
+        goal: buildTimeGoal(GOAL_MS, small.ms),
       },
-      grown('the same for 100,000 minions', 'ms'),
-      grown("the same, pillar-api's processor time", 'processorMs'),
-      { ...row, what: 'the same, while one master merges', ours: planMs, goal: within(LONGEST_MS, planMs) },
+      buildGrowthRow('the same for 100,000 minions', 'ms'),
+      buildGrowthRow("the same, pillar-api's processor time", 'processorMs'),
+      {
+        ...row,
+        what: 'the same, while one master merges',
+        ours: planMs,
+        goal: buildTimeGoal(MAX_PLAN_MS, planMs),
+      },
       {
         ...row,
         what: 'a merge during that plan',
@@ -59,21 +67,21 @@ export const plan: Figure = {
  * Fills an estate.
  * @returns functions that time a plan and request a merge
  */
-async function prepare(bench: BenchStack, minions: number) {
+async function prepareTrials(bench: BenchStack, minions: number) {
   const bridge = bench.connect(await bench.addMaster('m'));
-  for (const [name, value] of Object.entries({ ...DEEP, ntp: { pool: 'a' } }))
+  for (const [name, value] of Object.entries({ ...DEEP_MERGE_PILLARS, ntp: { pool: 'a' } }))
     await bench.api.call('POST', '/pillars', fromPlain({ tgt_type: 'root', name, value }));
   await bench.api.call('PUT', '/review', { enabled: true });
-  const made = await bench.api.call(
+  const response = await bench.api.call(
     'POST',
     '/repositories',
     fromPlain({ id: 'main', owns: [{ kind: 'root' }] }),
   );
-  const { clock } = made.value as { clock: bigint };
+  const { clock } = response.value as { clock: bigint };
   await addMinions(bench, minions);
   const headers = { 'content-type': BULK_MEDIA_TYPES.json };
   const scope = { kind: 'env', id: 'base' };
-  const pillars = Object.entries({ ...DEEP, ntp: { pool: 'b' } });
+  const pillars = Object.entries({ ...DEEP_MERGE_PILLARS, ntp: { pool: 'b' } });
   const records = [
     { kind: 'head', records: pillars.length, repository: 'main', seen: Number(clock) },
     ...pillars.map(([name, form]) => ({ kind: 'pillar', scope, name, form, hidden: false })),
@@ -84,8 +92,8 @@ async function prepare(bench: BenchStack, minions: number) {
     async plan() {
       const body = new Blob(records.map((record) => `${JSON.stringify(record)}\n`)).stream();
       const [startMs, startUs] = [performance.now(), processorUs(pid)];
-      const answer = await bench.api.stream('POST', '/estate-files/plan', { body, headers });
-      const { effects } = (await answer.json()) as Plan;
+      const response = await bench.api.stream('POST', '/estate-files/plan', { body, headers });
+      const { effects } = (await response.json()) as Plan;
       if (effects?.affected !== minions) throw new Error(`the plan affects ${effects?.affected} minions`);
       return { ms: performance.now() - startMs, processorMs: (processorUs(pid) - startUs) / 1000 };
     },
@@ -96,7 +104,7 @@ async function prepare(bench: BenchStack, minions: number) {
  * Runs merges back to back until the plan finishes.
  * @throws if a merge fails
  */
-async function planWhileMerging({ plan, merge }: Awaited<ReturnType<typeof prepare>>) {
+async function planWhileMerging({ plan, merge }: Awaited<ReturnType<typeof prepareTrials>>) {
   await merge(0);
   const mergesMs: number[] = [];
   let isPlanning = true;
@@ -116,17 +124,17 @@ async function planWhileMerging({ plan, merge }: Awaited<ReturnType<typeof prepa
 
 async function addMinions({ place }: BenchStack, count: number): Promise<void> {
   await using store = await openFilled(place);
-  for (let at = 0; at < count; at += LIMITS.pageRows) {
-    const ids = Array.from({ length: LIMITS.pageRows }, (_, i) => filledMinion(at + i));
+  for (let offset = 0; offset < count; offset += LIMITS.pageRows) {
+    const ids = Array.from({ length: LIMITS.pageRows }, (_, i) => filledMinion(offset + i));
     const mutations = ids.flatMap((id): Mutation[] => {
-      const own = { name: 'ntp', value: fromPlain({ source: id }), isSecret: false };
+      const pillar = { name: 'ntp', value: fromPlain({ source: id }), isSecret: false };
       return [
         {
           kind: 'minion.put',
           expect: 'absent',
           record: { master: 'm', id, collections: [], registeredBy: 'bench' },
         },
-        { kind: 'pillar.create', record: { pid: randomUUID(), ...minionTarget(id, 'm'), ...own } },
+        { kind: 'pillar.create', record: { pid: randomUUID(), ...minionTarget(id, 'm'), ...pillar } },
       ];
     });
     await store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });

@@ -10,9 +10,9 @@ export const policies: Figure = {
   name: 'policies',
   about: `one merge with ${DIRECTIVES} directives at the root, compared with the same merge without any`,
   async measure({ repeats, trialMs }) {
-    await using owned = new AsyncDisposableStack();
+    await using resources = new AsyncDisposableStack();
     const start = async () => {
-      const bench = owned.use(await startBenchStack('sqlite'));
+      const bench = resources.use(await startBenchStack('sqlite'));
       const bridge = bench.connect(await bench.addMaster('m1'));
       await fillBenchEstate(bench.api, 'm1');
       return {
@@ -20,9 +20,9 @@ export const policies: Figure = {
         trial: () => drive({ concurrency: 1, ms: trialMs }, () => askForPillar(bridge)),
       };
     };
-    const [ruled, plain] = [await start(), await start()];
-    const put = writeEstate(ruled.api).pillar.bind(null, { tgt_type: 'root' });
-    const ids = Array.from({ length: DIRECTIVES }, (_, at) => `d${at}`);
+    const [withRules, withoutRules] = [await start(), await start()];
+    const put = writeEstate(withRules.api).pillar.bind(null, { tgt_type: 'root' });
+    const ids = Array.from({ length: DIRECTIVES }, (_, index) => `d${index}`);
     await put('technique/t/1', {
       instances: 'many',
       path: 'techniques/c/t/1',
@@ -30,7 +30,7 @@ export const policies: Figure = {
     });
     for (const id of ids) await put(`directive/${id}`, { technique: 't/1', parameters: { id } });
     await put('rule/base', { directives: ids.slice(0, APPLIED) });
-    const { ours, floor } = await interleave(repeats, { ours: ruled.trial, floor: plain.trial });
+    const { ours, floor } = await interleave(repeats, { ours: withRules.trial, floor: withoutRules.trial });
     const what = `merge, ${APPLIED} of ${DIRECTIVES} directives applied, p50`;
     return [
       {

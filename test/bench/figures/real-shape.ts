@@ -15,12 +15,12 @@ const SEED = 1;
 const MINIONS = minionsOfTree(8);
 /** The number of times each minion is compiled per round. */
 const PASSES = 5;
-const WARMING_MERGES = 2000;
+const WARM_UP_MERGES = 2000;
 const SCRIPT = path.join(import.meta.dirname, '..', 'parts', 'compile_pillars.py');
 
-type Compiled = { ms: number; pillar: Record<string, unknown> };
-type Worker = Disposable & { compile(minion: string): Promise<Compiled> };
-type Pillars = ReadonlyMap<string, Compiled['pillar']>;
+type CompileResult = { ms: number; pillar: Record<string, unknown> };
+type Worker = Disposable & { compile(minion: string): Promise<CompileResult> };
+type Pillars = ReadonlyMap<string, CompileResult['pillar']>;
 
 /** Shows what a master gains or loses by migrating, including all of Salt's own work on a pillar. */
 export const realShape: Figure = {
@@ -38,43 +38,45 @@ export const realShape: Figure = {
     const master = await setUpSaltMaster(bench.stack, credentials, options);
     report('salt-run colonnade.export');
     await master.exportPillars();
-    await warmMerges(bench.connectSealed(credentials), WARMING_MERGES, Object.keys(MINIONS));
+    await warmMerges(bench.connectSealed(credentials), WARM_UP_MERGES, Object.keys(MINIONS));
 
     report('compiling from the files');
     using files = await startWorker(master, path.join(dir, 'files'), {});
-    const pillars = new Map<string, Compiled['pillar']>();
+    const pillars = new Map<string, CompileResult['pillar']>();
     for (const minion of Object.keys(MINIONS)) pillars.set(minion, (await files.compile(minion)).pillar);
-    const slow = await timeInTurns({ files }, pillars, { repeats, passes: 1 });
+    const slowTimings = await timeInterleaved({ files }, pillars, { repeats, passes: 1 });
 
     report('compiling from Colonnade and from static JSON');
-    const json = await writeStatic(path.join(dir, 'static'), pillars);
+    const json = await writeStaticPillars(path.join(dir, 'static'), pillars);
     const noFiles = { pillar_roots: { base: [] } };
-    const start = (name: string, own: object) => startWorker(master, path.join(dir, name), own);
+    const start = (name: string, overrides: object) => startWorker(master, path.join(dir, name), overrides);
     using ours = await start('ours', { ...noFiles, ext_pillar: [{ colonnade: {} }] });
     using command = await start('command', { ...noFiles, ext_pillar: [{ cmd_json: `cat ${json}/%s.json` }] });
     using sls = await start('sls', { pillar_roots: { base: [json] } });
-    const quick = await timeInTurns({ ours, command, sls }, pillars, { repeats, passes: PASSES });
-    return toRows({ ...slow, ...quick }, pillars);
+    const fastTimings = await timeInterleaved({ ours, command, sls }, pillars, { repeats, passes: PASSES });
+    return toRows({ ...slowTimings, ...fastTimings }, pillars);
   },
 };
 
-function toRows(found: Record<'ours' | 'command' | 'sls' | 'files', Spread>, pillars: Pillars): Row[] {
-  const kib = spreadOf([...pillars.values()].map((one) => JSON.stringify(one).length / 1024)).median;
+function toRows(timings: Record<'ours' | 'command' | 'sls' | 'files', Spread>, pillars: Pillars): Row[] {
+  const kib = spreadOf([...pillars.values()].map((pillar) => JSON.stringify(pillar).length / 1024)).median;
   const what = `Salt's whole compile, ${Math.round(kib)} KiB, ${SECRETS.common + SECRETS.role} secrets`;
   const note = 'every compile gave the same pillar as the files';
-  const row = { unit: 'ms', better: 'lower', ours: found.ours, note } as const;
-  const beside = (name: string, floor: Spread, floorIs: string) => ({
+  const row = { unit: 'ms', better: 'lower', ours: timings.ours, note } as const;
+  const buildComparisonRow = (name: string, floor: Spread, floorIs: string) => ({
     ...row,
     what: `${what}, beside ${name}`,
     floor,
     floorIs,
   });
   return [
-    against(beside('static JSON', found.sls, 'one SLS file with `#!json`, nothing decrypted'), {
+    against(buildComparisonRow('static JSON', timings.sls, 'one SLS file with `#!json`, nothing decrypted'), {
       atMost: 1.1,
     }),
-    against(beside('cmd_json', found.command, '`cat` of the same JSON, nothing decrypted'), { atMost: 1.1 }),
-    beside('its files', found.files, 'the pillar tree, with Jinja and gpg'),
+    against(buildComparisonRow('cmd_json', timings.command, '`cat` of the same JSON, nothing decrypted'), {
+      atMost: 1.1,
+    }),
+    buildComparisonRow('its files', timings.files, 'the pillar tree, with Jinja and gpg'),
   ];
 }
 
@@ -82,7 +84,7 @@ function toRows(found: Record<'ours' | 'command' | 'sls' | 'files', Spread>, pil
  * Writes each minion's pillar as JSON twice: as a plain file, and as an SLS file that the top file assigns to that
  * minion only.
  */
-async function writeStatic(dir: string, pillars: Pillars): Promise<string> {
+async function writeStaticPillars(dir: string, pillars: Pillars): Promise<string> {
   await mkdir(dir);
   const top: Record<string, string[]> = {};
   for (const [minion, pillar] of pillars) {
@@ -96,8 +98,12 @@ async function writeStatic(dir: string, pillars: Pillars): Promise<string> {
 }
 
 /** Each source gets its own process, so that it does not pay for another source's garbage collection. */
-async function startWorker({ python, env, config }: SaltMaster, file: string, own: object): Promise<Worker> {
-  await writeFile(file, JSON.stringify({ ...config, ...own }));
+async function startWorker(
+  { python, env, config }: SaltMaster,
+  file: string,
+  overrides: object,
+): Promise<Worker> {
+  await writeFile(file, JSON.stringify({ ...config, ...overrides }));
   const child = spawn(python, [SCRIPT, file], { env, stdio: ['pipe', 'pipe', 'inherit'] });
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   return {
@@ -105,7 +111,7 @@ async function startWorker({ python, env, config }: SaltMaster, file: string, ow
       child.stdin.write(`${JSON.stringify([minion, MINIONS[minion]])}\n`);
       const { done, value } = await lines.next();
       if (done) throw new Error(`the Salt worker for ${file} exited`);
-      return JSON.parse(value) as Compiled;
+      return JSON.parse(value) as CompileResult;
     },
     [Symbol.dispose]: () => void child.stdin.end(),
   };
@@ -115,29 +121,33 @@ async function startWorker({ python, env, config }: SaltMaster, file: string, ow
  * Times the workers in turn, taking the median milliseconds of each round.
  * @throws if a pillar differs from the expected one
  */
-async function timeInTurns<Name extends string>(
+async function timeInterleaved<Name extends string>(
   workers: Readonly<Record<Name, Worker>>,
   pillars: Pillars,
   { repeats, passes }: { repeats: number; passes: number },
 ): Promise<Record<Name, Spread>> {
-  const sides = Object.entries<Worker>(workers).map(([name, worker]) => ({
+  const sources = Object.entries<Worker>(workers).map(([name, worker]) => ({
     name,
     worker,
     rounds: Array.from({ length: repeats + 1 }, (): number[] => []),
   }));
   for (let pass = 0; pass < (repeats + 1) * passes; pass++) {
-    for (const [minion, wanted] of pillars) {
-      for (const { name, worker, rounds } of sides) {
+    for (const [minion, expected] of pillars) {
+      for (const { name, worker, rounds } of sources) {
         const { ms, pillar } = await worker.compile(minion);
         // Ignore the marker that Colonnade's module adds.
-        const { colonnade: _, ...given } = pillar;
-        assert.deepEqual(given, wanted, `${name} returned the wrong pillar for ${minion}: ${pillar._errors}`);
+        const { colonnade: _, ...actual } = pillar;
+        assert.deepEqual(
+          actual,
+          expected,
+          `${name} returned the wrong pillar for ${minion}: ${pillar._errors}`,
+        );
         rounds[Math.floor(pass / passes)]?.push(ms);
       }
     }
   }
   // Discard the warm-up round.
-  const medians = (rounds: number[][]) => rounds.slice(1).map((times) => spreadOf(times).median);
-  const spreads = sides.map(({ name, rounds }) => [name, spreadOf(medians(rounds))]);
+  const computeMedians = (rounds: number[][]) => rounds.slice(1).map((times) => spreadOf(times).median);
+  const spreads = sources.map(({ name, rounds }) => [name, spreadOf(computeMedians(rounds))]);
   return Object.fromEntries(spreads) as Record<Name, Spread>;
 }

@@ -7,12 +7,13 @@ import { tempDir } from '../../support/temp.ts';
 import { against, type Figure } from '../figure.ts';
 import { interleave } from '../measure.ts';
 
-const [FEW, MANY] = [1000, 10_000];
+const [FEW_MINIONS, MANY_MINIONS] = [1000, 10_000];
 /** The number of entries, of about 100 bytes each, in the pillar that all minions share. */
 const [LIGHT, HEAVY] = [20, 500];
 const ROLES = 20;
 /** Makes the CLI report its own peak memory. */
-const REPORT = 'data:text/javascript,process.on("exit",()=>console.log(process.resourceUsage().maxRSS))';
+const REPORT_PEAK_MEMORY =
+  'data:text/javascript,process.on("exit",()=>console.log(process.resourceUsage().maxRSS))';
 
 /** Each minion has a file, grains, a rule, a deep merge, references and a password of its own. */
 export const render: Figure = {
@@ -21,9 +22,9 @@ export const render: Figure = {
   async measure({ repeats }) {
     await using dir = await tempDir('render');
     const { few, many, heavy } = await interleave(repeats, {
-      few: prepare(path.join(dir.path, 'few'), FEW, LIGHT),
-      many: prepare(path.join(dir.path, 'many'), MANY, LIGHT),
-      heavy: prepare(path.join(dir.path, 'heavy'), MANY, HEAVY),
+      few: prepareTrial(path.join(dir.path, 'few'), FEW_MINIONS, LIGHT),
+      many: prepareTrial(path.join(dir.path, 'many'), MANY_MINIONS, LIGHT),
+      heavy: prepareTrial(path.join(dir.path, 'heavy'), MANY_MINIONS, HEAVY),
     });
     const [time, memory] = [
       { unit: 's', better: 'lower' },
@@ -35,7 +36,7 @@ export const render: Figure = {
     return [
       against(
         { ...time, what: 'rendering 10,000 minions', ours: many.s, floor: few.s, floorIs: 'for 1,000' },
-        { atMost: MANY / FEW },
+        { atMost: MANY_MINIONS / FEW_MINIONS },
       ),
       { ...time, what: `the same with ${large}`, ours: heavy.s },
       against(
@@ -53,7 +54,7 @@ export const render: Figure = {
 };
 
 /** Writes an estate, and returns a function that times one run of the CLI on it. */
-function prepare(dir: string, minions: number, entries: number) {
+function prepareTrial(dir: string, minions: number, entries: number) {
   const save = (file: string, text: string) => {
     mkdirSync(path.dirname(path.join(dir, file)), { recursive: true });
     writeFileSync(path.join(dir, file), text);
@@ -80,22 +81,22 @@ function prepare(dir: string, minions: number, entries: number) {
     { id, os: 'Debian', ipv4: ['192.0.2.1'], roles: [`r${i % ROLES}`], site: `s${i % 7}` },
   ]);
   save('grains.json', JSON.stringify(Object.fromEntries(grains)));
-  const out = path.join(dir, 'pillar', 'minions');
+  const outputDir = path.join(dir, 'pillar', 'minions');
   return async () => {
     const args = [
       '--import',
-      REPORT,
+      REPORT_PEAK_MEMORY,
       cliProgram(),
       ...'render estate --out pillar --grains grains.json'.split(' '),
     ];
     const startMs = performance.now();
     const { stdout } = await promisify(execFile)(process.execPath, args, { cwd: dir });
     const s = (performance.now() - startMs) / 1000;
-    const sizes = readdirSync(out).flatMap((file) =>
-      file.endsWith('.sls') ? statSync(path.join(out, file)).size : [],
+    const sizes = readdirSync(outputDir).flatMap((file) =>
+      file.endsWith('.sls') ? statSync(path.join(outputDir, file)).size : [],
     );
     if (sizes.length !== minions) throw new Error(`${sizes.length} minions were rendered`);
-    rmSync(path.dirname(out), { recursive: true });
+    rmSync(path.dirname(outputDir), { recursive: true });
     const outputMiB = sizes.reduce((sum, size) => sum + size) / 2 ** 20;
     return { s, peakMiB: Number(stdout.trim().split('\n').at(-1)) / 1024, outputMiB };
   };

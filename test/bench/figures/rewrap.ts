@@ -18,7 +18,7 @@ const VALUES = 100_000;
 /** Each round rewraps this many values in each store. */
 const RATE_VALUES = 20_000;
 /** On MongoDB, an import is a single transaction, which limits its size. */
-const IMPORTED_AT_ONCE = 2500;
+const IMPORT_BATCH_SIZE = 2500;
 const CONCURRENCY = 8;
 const KEY_ENV = { KMS_KEY_PREPUBLISH_S: '1', REWRAP_RUN_MS: '0' };
 
@@ -29,34 +29,34 @@ export const rewrap: Figure = {
   name: 'rewrap',
   about: 'rewrapping stored values under a new key: its speed, and its effect on merge latency',
   async measure(options) {
-    return [...(await rates(options)), ...(await besideMerges(options))];
+    return [...(await measureRewrapRates(options)), ...(await measureMergeLatency(options))];
   },
 };
 
 /** Measures an unthrottled rewrap with no other load. */
-async function rates({ repeats, report }: BenchOptions): Promise<Row[]> {
+async function measureRewrapRates({ repeats, report }: BenchOptions): Promise<Row[]> {
   await using sqlite = await startUnthrottled('sqlite');
   await using mongo = await startUnthrottled('mongo');
-  const found = await interleave(repeats, {
+  const results = await interleave(repeats, {
     sqlite: () => rewrapOnce(sqlite, (text) => report(`SQLite: ${text}`)),
     mongo: () => rewrapOnce(mongo, (text) => report(`MongoDB: ${text}`)),
   });
-  const row = (store: BenchStore): Row => ({
+  const buildRow = (store: BenchStore): Row => ({
     what: `rewrap of ${RATE_VALUES.toLocaleString('en')} values, ${store}, no throttle`,
     unit: 'values/s',
     better: 'higher',
-    ours: found[store].perSecond,
+    ours: results[store].perSecond,
     note: 'each value is stored in both a pillar and its version',
   });
-  const floor = { floor: found.sqlite.perSecond, floorIs: 'the same on SQLite' };
-  return [row('sqlite'), against({ ...row('mongo'), ...floor }, { atLeast: 0.5 })];
+  const baseline = { floor: results.sqlite.perSecond, floorIs: 'the same on SQLite' };
+  return [buildRow('sqlite'), against({ ...buildRow('mongo'), ...baseline }, { atLeast: 0.5 })];
 }
 
 async function startUnthrottled(store: BenchStore): Promise<BenchStack> {
-  await using started = new AsyncDisposableStack();
-  const bench = started.use(await startBenchStack(store, 1, { ...KEY_ENV, REWRAP_PER_SECOND: '1000000' }));
+  await using resources = new AsyncDisposableStack();
+  const bench = resources.use(await startBenchStack(store, 1, { ...KEY_ENV, REWRAP_PER_SECOND: '1000000' }));
   await fillSecrets(bench.api, RATE_VALUES);
-  started.move();
+  resources.move();
   return bench;
 }
 
@@ -65,11 +65,11 @@ async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['repo
   await using store = await openEstateStore(parsePlace(place));
   await rotate(api);
   await api.call('POST', '/keys/pillars/rewrap');
-  const readEnded = async () => {
+  const readFinishedRun = async () => {
     const run = await store.readRewrap();
     return run?.finishedAtMs === undefined ? undefined : run;
   };
-  const run = await waitFor('the rewrap to end', readEnded, { limitMs: 600_000, everyMs: 250 });
+  const run = await waitFor('the rewrap to end', readFinishedRun, { limitMs: 600_000, everyMs: 250 });
   if (run.rewrapped !== RATE_VALUES) throw new Error(`${run.rewrapped} values were rewrapped`);
   const seconds = (run.updatedAtMs - run.startedAtMs) / 1000;
   report(`${run.rewrapped} values in ${seconds.toFixed(1)} s`);
@@ -77,38 +77,43 @@ async function rewrapOnce({ api, place }: BenchStack, report: BenchOptions['repo
 }
 
 /** Measures merge latency during a rewrap with the default throttle. */
-async function besideMerges({ repeats, trialMs, report }: BenchOptions): Promise<Row[]> {
+async function measureMergeLatency({ repeats, trialMs, report }: BenchOptions): Promise<Row[]> {
   await using bench = await startBenchStack('sqlite', 1, KEY_ENV);
   const credentials = await bench.addMaster('m0');
   await fillBenchEstate(bench.api, 'm0');
   await fillSecrets(bench.api, VALUES);
   const bridge = bench.connect(credentials);
-  const merges = () => drive({ concurrency: CONCURRENCY, ms: trialMs }, () => mergeOnce(bridge));
-  await merges();
-  const [without, during, rotating]: number[][] = [[], [], []];
-  for (let round = 0; round < repeats; round++) without?.push((await merges()).p99Ms);
+  const runMerges = () => drive({ concurrency: CONCURRENCY, ms: trialMs }, () => mergeOnce(bridge));
+  await runMerges();
+  const [baselineP99s, rewrapP99s, rotationP99s]: number[][] = [[], [], []];
+  for (let round = 0; round < repeats; round++) baselineP99s?.push((await runMerges()).p99Ms);
   const [, load] = await Promise.all([
     rotate(bench.api),
     drive({ concurrency: CONCURRENCY, ms: 4000 }, () => mergeOnce(bridge)),
   ]);
-  rotating?.push(load.p99Ms);
+  rotationP99s?.push(load.p99Ms);
   await bench.api.call('POST', '/keys/pillars/rewrap');
-  await waitUntil(bench.api, ({ run }) => (run?.rewrapped ?? 0) > 0);
-  for (let round = 0; round < repeats; round++) during?.push((await merges()).p99Ms);
-  const now = await progressOf(bench);
-  report(`${now.run?.rewrapped} rewrapped, ${now.left} left at the end of the merges`);
-  if (now.state !== 'running')
+  await waitForProgress(bench.api, ({ run }) => (run?.rewrapped ?? 0) > 0);
+  for (let round = 0; round < repeats; round++) rewrapP99s?.push((await runMerges()).p99Ms);
+  const progress = await fetchProgress(bench);
+  report(`${progress.run?.rewrapped} rewrapped, ${progress.left} left at the end of the merges`);
+  if (progress.state !== 'running')
     throw new Error('the rewrap finished before the merges did: increase the number of values');
-  const row = { unit: 'ms', better: 'lower', floor: spreadOf(without ?? []), floorIs: 'without it' } as const;
+  const row = {
+    unit: 'ms',
+    better: 'lower',
+    floor: spreadOf(baselineP99s ?? []),
+    floorIs: 'without it',
+  } as const;
   return [
     against(
-      { ...row, what: `merge p99 during a rewrap, ${CONCURRENCY} at once`, ours: spreadOf(during ?? []) },
+      { ...row, what: `merge p99 during a rewrap, ${CONCURRENCY} at once`, ours: spreadOf(rewrapP99s ?? []) },
       { atMost: 2 },
     ),
     {
       ...row,
       what: `merge p99 during a rotation, ${CONCURRENCY} at once`,
-      ours: spreadOf(rotating ?? []),
+      ours: spreadOf(rotationP99s ?? []),
       goal: { text: 'no failed request', met: true },
     },
   ];
@@ -122,36 +127,41 @@ async function mergeOnce(bridge: BridgeClient): Promise<void> {
 /** The secrets belong to a target that is never merged, so they do not change the merges. */
 async function fillSecrets(api: ApiClient, values: number): Promise<void> {
   await api.call('POST', '/collections', fromPlain({ id: 'vault', name: 'vault' }));
-  const place = { kind: 'pillar', tgt_type: 'collection', collection_id: 'vault', is_secret: true };
+  const commonFields = { kind: 'pillar', tgt_type: 'collection', collection_id: 'vault', is_secret: true };
   const records = Array.from({ length: values }, (_, i) => ({
-    ...place,
+    ...commonFields,
     name: `s${i}`,
     value: `secret ${i}`,
   }));
-  while (records.length > 0) await importRecords(api, records.splice(0, IMPORTED_AT_ONCE));
+  while (records.length > 0) await importRecords(api, records.splice(0, IMPORT_BATCH_SIZE));
 }
 
 async function rotate(api: ApiClient): Promise<void> {
-  const made = toPlain((await api.call('POST', '/keys/pillars/rotate')).value ?? null) as { version: number };
+  const newKey = toPlain((await api.call('POST', '/keys/pillars/rotate')).value ?? null) as {
+    version: number;
+  };
   for (;;) {
     const { items } = toPlain((await api.call('GET', '/keys')).value ?? null) as {
       items: { name: string; version: number; state: string }[];
     };
-    const isIt = ({ name, version }: (typeof items)[number]) =>
-      name === 'pillars' && version === made.version;
-    if (items.find(isIt)?.state === 'active') return;
+    const isNewKey = ({ name, version }: (typeof items)[number]) =>
+      name === 'pillars' && version === newKey.version;
+    if (items.find(isNewKey)?.state === 'active') return;
     await delay(100);
   }
 }
 
-async function progressOf({ api }: Pick<BenchStack, 'api'>): Promise<Progress> {
+async function fetchProgress({ api }: Pick<BenchStack, 'api'>): Promise<Progress> {
   return toPlain((await api.call('GET', '/keys/pillars/rewrap')).value ?? null) as Progress;
 }
 
-async function waitUntil(api: ApiClient, is: (now: Progress) => boolean): Promise<Progress> {
+async function waitForProgress(
+  api: ApiClient,
+  predicate: (progress: Progress) => boolean,
+): Promise<Progress> {
   for (;;) {
-    const now = await progressOf({ api });
-    if (is(now)) return now;
+    const progress = await fetchProgress({ api });
+    if (predicate(progress)) return progress;
     await delay(250);
   }
 }

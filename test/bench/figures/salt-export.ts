@@ -16,9 +16,9 @@ export const saltExport: Figure = {
     await using world = await stackForTests();
     await using folder = await tempDir('export');
     await cp(tree, folder.path, { recursive: true });
-    const minions = Array.from({ length: count }, (_, n) => [
-      `${['web', 'db', 'mail'][n % 3]}-${n}`,
-      { os_family: ['Debian', 'RedHat'][n % 2], site: n % 5 ? 'lan' : 'dmz' },
+    const minions = Array.from({ length: count }, (_, i) => [
+      `${['web', 'db', 'mail'][i % 3]}-${i}`,
+      { os_family: ['Debian', 'RedHat'][i % 2], site: i % 5 ? 'lan' : 'dmz' },
     ]);
     const master = await setUpSaltMaster(world.stack, await world.addMaster('m1'), {
       dir: folder.path,

@@ -4,7 +4,7 @@ import { measureBusyHooks, measureWaitingHooks } from '../scale/event-hooks.ts';
 import { measureKms, measureMerges, measureReads, measureWrites } from '../scale/requests.ts';
 import { auditFile } from './audit-file.ts';
 
-const PARTS: Readonly<Record<string, Figure['measure']>> = {
+const MEASUREMENTS: Readonly<Record<string, Figure['measure']>> = {
   merges: measureMerges,
   'API reads': measureReads,
   'API writes': measureWrites,
@@ -21,8 +21,8 @@ export const scale: Figure = {
   about: '1, 2 and 4 instances of a service, each limited to a tenth of a core; needs root',
   async measure(options) {
     const rows: Row[] = [];
-    for (const [what, measure] of Object.entries(PARTS))
-      rows.push(...(await rowsOrNone(what, options, () => measure(options))));
+    for (const [name, measure] of Object.entries(MEASUREMENTS))
+      rows.push(...(await rowsOrNone(name, options, () => measure(options))));
     return rows;
   },
 };

@@ -15,17 +15,18 @@ export const size: Figure = {
     const bridge = bench.connect(await bench.addMaster('m1'));
     await fillBenchEstate(bench.api, 'm1');
     await using store = await openFilled(bench.place);
-    const ask = () => askForPillar(bridge);
-    for (let merges = 0; merges < WARM_UP_MERGES; merges++) await ask();
+    const runMerge = () => askForPillar(bridge);
+    for (let merges = 0; merges < WARM_UP_MERGES; merges++) await runMerge();
     const rows: Row[] = [];
     let filled = 0;
     for (const pillars of [100, 1000, 10_000, 100_000, ...(large ? [1_000_000] : [])]) {
       await fillPillars(store, 'm1', filled, pillars);
       filled = pillars;
       report(`${pillars} pillars`);
-      await drive({ concurrency: 1, ms: trialMs }, ask);
+      await drive({ concurrency: 1, ms: trialMs }, runMerge);
       const times: number[] = [];
-      for (let i = 0; i < repeats; i++) times.push((await drive({ concurrency: 1, ms: trialMs }, ask)).p50Ms);
+      for (let i = 0; i < repeats; i++)
+        times.push((await drive({ concurrency: 1, ms: trialMs }, runMerge)).p50Ms);
       const [first] = rows;
       const row: Row = {
         what: `merge among ${pillars.toLocaleString('en')} pillars, p50`,

@@ -19,7 +19,7 @@ const SETTLE_MS = 30_000;
 const IDLE_CPU_MS = 60_000;
 const IDLE_GOAL_PERCENT = 2;
 const COMMANDS = 10;
-const EARLIER = `\`npm start\` of commit ${RELEASES['0.2']}`;
+const BASELINE_LABEL = `\`npm start\` of commit ${RELEASES['0.2']}`;
 
 /** Measures the installed package: its startup time, its memory and CPU time while idle, and one CLI command. */
 export const start: Figure = {
@@ -29,50 +29,50 @@ export const start: Figure = {
   async measure({ repeats }) {
     // Disable the shared compile cache, so that both releases start as they would for a user.
     delete process.env.NODE_COMPILE_CACHE;
-    await using ours = await tempDir('start');
-    await using earlier = await tempDir('start');
+    await using currentDir = await tempDir('start');
+    await using earlierDir = await tempDir('start');
     await ensureBundle();
-    writeRelease(path.join(ours.path, 'package'));
-    const program = path.join(ours.path, 'package', 'scripts', 'colonnade.mjs');
+    writeRelease(path.join(currentDir.path, 'package'));
+    const program = path.join(currentDir.path, 'package', 'scripts', 'colonnade.mjs');
     const earlierProgram = path.join(await installRelease(RELEASES['0.2']), 'scripts', 'run.mjs');
     const starts = await interleave(repeats, {
-      ours: () => measureStart(program, ours.path),
-      earlier: () => measureStart(earlierProgram, earlier.path),
+      ours: () => measureStart(program, currentDir.path),
+      earlier: () => measureStart(earlierProgram, earlierDir.path),
     });
-    await using started = await startAsUser(program, ours.path, []);
+    await using installation = await startAsUser(program, currentDir.path, []);
     const env = {
-      COLONNADE_URL: started.url,
-      COLONNADE_TOKEN_FILE: path.join(ours.path, '.colonnade/data/secrets/admin-token'),
+      COLONNADE_URL: installation.url,
+      COLONNADE_TOKEN_FILE: path.join(currentDir.path, '.colonnade/data/secrets/admin-token'),
     };
     const commands = await interleave(repeats, {
       ours: () => measureCommand([program, 'whoami'], env),
       bare: () =>
-        measureCommand(['-e', `fetch('${started.url}/healthz').then((answer) => answer.text())`], env),
+        measureCommand(['-e', `fetch('${installation.url}/healthz').then((answer) => answer.text())`], env),
     });
-    const row = (what: string, unit: string) => ({ what, unit, better: 'lower' }) as const;
+    const buildRow = (what: string, unit: string) => ({ what, unit, better: 'lower' }) as const;
     return [
       against(
         {
-          ...row('a warm start, until ready', 'ms'),
+          ...buildRow('a warm start, until ready', 'ms'),
           ours: starts.ours.ms,
           floor: starts.earlier.ms,
-          floorIs: EARLIER,
+          floorIs: BASELINE_LABEL,
         },
         { atMost: 0.33 },
       ),
       against(
         {
-          ...row('memory of the idle services', 'MiB'),
+          ...buildRow('memory of the idle services', 'MiB'),
           ours: starts.ours.mib,
           floor: starts.earlier.mib,
-          floorIs: EARLIER,
+          floorIs: BASELINE_LABEL,
         },
         { atMost: 0.5 },
       ),
-      await measureIdle(started.pid),
+      await measureIdle(installation.pid),
       against(
         {
-          ...row('`colonnade whoami`', 'ms'),
+          ...buildRow('`colonnade whoami`', 'ms'),
           ours: commands.ours.ms,
           floor: commands.bare.ms,
           floorIs: 'Node.js with one `fetch`',
@@ -84,29 +84,29 @@ export const start: Figure = {
 };
 
 async function measureStart(program: string, dir: string) {
-  const began = performance.now();
-  const started = await startAsUser(program, dir, []);
-  const ms = performance.now() - began;
+  const startMs = performance.now();
+  const installation = await startAsUser(program, dir, []);
+  const ms = performance.now() - startMs;
   await sleep(IDLE_MS);
-  const mib = memoryOfServices(started.pid);
-  await started[Symbol.asyncDispose]();
+  const mib = readServiceMemoryMiB(installation.pid);
+  await installation[Symbol.asyncDispose]();
   return { ms, mib };
 }
 
 /** Both releases sit idle during the same minute, so that the machine's other load affects them equally. */
-async function measureIdle(ours: number): Promise<Row> {
+async function measureIdle(currentPid: number): Promise<Row> {
   await using dir = await tempDir('start');
   const program = path.join(await installRelease(RELEASES['0.4']), 'scripts', 'colonnade.mjs');
   await using earlier = await startAsUser(program, dir.path, []);
   await sleep(SETTLE_MS);
-  const percentOf = async (root: number) => {
-    const pids = [root, ...processesBelow(root).map(([pid]) => Number(pid))];
-    const usedUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
-    const beforeUs = usedUs();
+  const measureCpuPercent = async (rootPid: number) => {
+    const pids = [rootPid, ...listDescendants(rootPid).map(([pid]) => Number(pid))];
+    const readCpuUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+    const beforeUs = readCpuUs();
     await sleep(IDLE_CPU_MS);
-    return spreadOf([(100 * (usedUs() - beforeUs)) / (1000 * IDLE_CPU_MS)]);
+    return spreadOf([(100 * (readCpuUs() - beforeUs)) / (1000 * IDLE_CPU_MS)]);
   };
-  const [percent, floor] = await Promise.all([percentOf(ours), percentOf(earlier.pid)]);
+  const [percent, floor] = await Promise.all([measureCpuPercent(currentPid), measureCpuPercent(earlier.pid)]);
   return {
     what: 'CPU time of all idle processes, with NATS and Redis',
     unit: '% of a core',
@@ -121,28 +121,30 @@ async function measureIdle(ours: number): Promise<Row> {
 }
 
 /** Returns the ID, parent and arguments of each descendant of a process. */
-function processesBelow(root: number): string[][] {
+function listDescendants(root: number): string[][] {
   const lines = execFileSync('ps', ['-eo', 'pid=,ppid=,args='], { encoding: 'utf8' }).split('\n');
   const processes = lines.map((line) => line.trim().split(/\s+/u));
-  const below = (pid: string): string[][] =>
-    processes.filter(([, parent]) => parent === pid).flatMap((one) => [one, ...below(String(one[0]))]);
-  return below(String(root));
+  const findDescendants = (pid: string): string[][] =>
+    processes
+      .filter(([, parent]) => parent === pid)
+      .flatMap((child) => [child, ...findDescendants(String(child[0]))]);
+  return findDescendants(String(root));
 }
 
 /** Sums proportional set sizes in MiB, so that shared pages, such as those of Node.js itself, count only once. */
-function memoryOfServices(root: number): number {
-  const services = processesBelow(root).filter((words) =>
+function readServiceMemoryMiB(root: number): number {
+  const services = listDescendants(root).filter((fields) =>
     /(?:audit-sink|crypto-kms|hook-runner|pillar-api|pillar-merger)(?:\.cjs|\/src\/main\.ts)$/u.test(
-      String(words[3]),
+      String(fields[3]),
     ),
   );
-  const kibOf = ([pid]: string[]) =>
+  const readPssKiB = ([pid]: string[]) =>
     Number(/^Pss: +(\d+)/mu.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]);
-  return services.reduce((sum, one) => sum + kibOf(one), 0) / 1024;
+  return services.reduce((sum, service) => sum + readPssKiB(service), 0) / 1024;
 }
 
 async function measureCommand(args: readonly string[], env: NodeJS.ProcessEnv) {
-  const began = performance.now();
+  const startMs = performance.now();
   for (let run = 0; run < COMMANDS; run++) await promisify(execFile)(process.execPath, args, { env });
-  return { ms: (performance.now() - began) / COMMANDS };
+  return { ms: (performance.now() - startMs) / COMMANDS };
 }

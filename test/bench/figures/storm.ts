@@ -22,26 +22,26 @@ export const storm: Figure = {
   name: 'storm',
   about: 'a highstate storm: 50 masters × 5 workers, 10,000 minions, with one merger and with two',
   async measure(options) {
-    return [...(await storms(1, options)), ...(await storms(2, options))];
+    return [...(await measureStorms(1, options)), ...(await measureStorms(2, options))];
   },
 };
 
-async function storms(mergers: number, { repeats, report }: BenchOptions): Promise<Row[]> {
+async function measureStorms(mergers: number, { repeats, report }: BenchOptions): Promise<Row[]> {
   await using bench = await startBenchStack('sqlite', mergers);
   const masters: AskingMaster[] = [];
-  for (let m = 0; m < MASTERS; m++) {
-    const id = `m${m}`;
+  for (let masterIndex = 0; masterIndex < MASTERS; masterIndex++) {
+    const id = `m${masterIndex}`;
     const credentials = await bench.addMaster(id);
     const bridges = Array.from({ length: WORKERS }, () => bench.connect(credentials));
-    const minions = Array.from({ length: MINIONS / MASTERS }, (_, i) => `minion-${m}-${i}.example`);
+    const minions = Array.from({ length: MINIONS / MASTERS }, (_, i) => `minion-${masterIndex}-${i}.example`);
     masters.push({ id, bridges, minions });
   }
   await fillBenchEstate(bench.api, 'm0');
   await putMinions(bench.place, masters);
-  await using floor = await startMergeFloor(REPLY_BYTES);
-  const resident = async () =>
+  await using baseline = await startMergeFloor(REPLY_BYTES);
+  const readMergerMemory = async () =>
     (await Promise.all(bench.stack.mergers.map(({ pid }) => residentMiB(pid)))).reduce((a, b) => a + b, 0);
-  const [times, floorTimes, memory]: number[][] = [[], [], []];
+  const [times, baselineTimes, memory]: number[][] = [[], [], []];
   const costs: Row[] = [];
   let cold = { tookS: 0, floorS: 0 };
   for (let round = 0; round <= repeats; round++) {
@@ -49,9 +49,9 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
       mergers === 1 && round < 2 ? measureCosts(bench.stack, round === 0 ? 'cold' : 'warm') : undefined;
     const tookS = await askAll(masters);
     if (finish) costs.push(...(await finish(tookS)));
-    const floorS = await floorStorm(floor);
+    const floorS = await timeBaselineStorm(baseline);
     await delay(SETTLE_MS);
-    memory?.push(await resident());
+    memory?.push(await readMergerMemory());
     report(
       `${mergers} merger(s): ${tookS.toFixed(1)} s, baseline ${floorS.toFixed(1)} s, ${memory?.at(-1)?.toFixed(0)} MiB after`,
     );
@@ -60,17 +60,17 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
       continue;
     }
     times?.push(tookS);
-    floorTimes?.push(floorS);
+    baselineTimes?.push(floorS);
   }
   // Skip the warm-up round, which fills the caches and the heap.
-  const counted = memory?.slice(1) ?? [];
-  const [first = 0] = counted;
-  const after = spreadOf(counted);
+  const memorySamples = memory?.slice(1) ?? [];
+  const [first = 0] = memorySamples;
+  const after = spreadOf(memorySamples);
   const what = `storm of ${MINIONS.toLocaleString('en')} minions, ${mergers} merger${mergers > 1 ? 's' : ''}`;
   const row = {
     unit: 's',
     better: 'lower',
-    floor: spreadOf(floorTimes ?? []),
+    floor: spreadOf(baselineTimes ?? []),
     floorIs: 'the same number of requests to the two baseline processes of `merge`, 250 at once',
     reason: REASON,
   } as const;
@@ -104,13 +104,13 @@ async function storms(mergers: number, { repeats, report }: BenchOptions): Promi
  * Writes directly to the store, because registration is not being measured. Each minion gets a unique pillar, so that a
  * wrong reply can be detected.
  */
-async function putMinions(place: string, masters: readonly AskingMaster[]): Promise<void> {
-  await using store = await openEstateStore(parsePlace(place));
+async function putMinions(storeLocation: string, masters: readonly AskingMaster[]): Promise<void> {
+  await using store = await openEstateStore(parsePlace(storeLocation));
   const write = (mutations: Parameters<typeof store.write>[0]['mutations']) =>
     store.write({ mutations, events: [], by: 'bench', atMs: Date.now() });
   for (const { id: master, minions } of masters) {
-    for (let at = 0; at < minions.length; at += BATCH) {
-      const ids = minions.slice(at, at + BATCH);
+    for (let offset = 0; offset < minions.length; offset += BATCH) {
+      const ids = minions.slice(offset, offset + BATCH);
       await write(
         ids.map((id) => ({
           kind: 'minion.put',
@@ -136,12 +136,12 @@ async function putMinions(place: string, masters: readonly AskingMaster[]): Prom
   }
 }
 
-async function floorStorm(floor: MergeFloor): Promise<number> {
+async function timeBaselineStorm(baseline: MergeFloor): Promise<number> {
   const startedMs = performance.now();
-  let left = MINIONS;
+  let remaining = MINIONS;
   await Promise.all(
     Array.from({ length: MASTERS * WORKERS }, async () => {
-      while (left-- > 0) await floor.ask();
+      while (remaining-- > 0) await baseline.ask();
     }),
   );
   return (performance.now() - startedMs) / 1000;

@@ -21,7 +21,7 @@ import { interleave, spreadOf } from '../measure.ts';
 
 const NAMESPACES = 1000;
 const WRITERS = 16;
-const QUIET_PASSES = 100;
+const IDLE_PASSES = 100;
 const SECRET = 'ingress-tls';
 
 /** Measures tls-rotator's overhead in a pass over many namespaces, beyond the unavoidable requests. */
@@ -37,49 +37,49 @@ export const tls: Figure = {
     const names = Array.from({ length: NAMESPACES }, (_, i) => `n${i}`);
     const views = new Map<string, TargetView>();
     report(`${NAMESPACES} namespaces`);
-    await eachOf(names, (name) => makeTarget(client, name));
-    const relist = () => listInto(client, views);
-    const ours = createTrial(client, names, views);
+    await forEachConcurrently(names, (name) => createTarget(client, name));
+    const relist = () => refreshViews(client, views);
+    const trial = createTrial(client, names, views);
     let round = 0;
-    const found = await interleave(repeats, {
+    const results = await interleave(repeats, {
       ours: async () => {
         await relist();
         round += 1;
-        return ours.sync(material(round));
+        return trial.sync(buildTargetData(round));
       },
       floor: async () => {
         await relist();
         round += 1;
-        return bareLoop(client, names, views, material(round));
+        return timeBarePatches(client, names, views, buildTargetData(round));
       },
     });
     await relist();
-    const quiet = await quietPasses(ours, material(round));
+    const idle = await measureIdlePasses(trial, buildTargetData(round));
     const common = { unit: 'ms', better: 'lower' } as const;
     return [
       against(
         {
           what: '1,000 Secrets written',
           ...common,
-          ours: found.ours.ms,
-          floor: found.floor.ms,
+          ours: results.ours.ms,
+          floor: results.floor.ms,
           floorIs: `the same PATCHes, ${WRITERS} at a time`,
         },
         { atMost: 1.5 },
       ),
-      { what: '1,000 Secrets, nothing to write', ...common, ours: spreadOf(quiet.ms) },
+      { what: '1,000 Secrets, nothing to write', ...common, ours: spreadOf(idle.ms) },
       {
-        what: `growth over ${QUIET_PASSES} such passes`,
+        what: `growth over ${IDLE_PASSES} such passes`,
         unit: 'MB',
         better: 'lower',
-        ours: spreadOf([quiet.growthMb]),
-        goal: { text: '≤ 5 MB', met: quiet.growthMb <= 5 },
+        ours: spreadOf([idle.growthMb]),
+        goal: { text: '≤ 5 MB', met: idle.growthMb <= 5 },
       },
     ];
   },
 };
 
-async function makeTarget(client: KubeClient, name: string): Promise<void> {
+async function createTarget(client: KubeClient, name: string): Promise<void> {
   const namespace = { apiVersion: 'v1', kind: 'Namespace', metadata: { name } };
   await client.request('POST', '/api/v1/namespaces', { body: namespace });
   const secret = {
@@ -87,26 +87,26 @@ async function makeTarget(client: KubeClient, name: string): Promise<void> {
     kind: 'Secret',
     type: 'kubernetes.io/tls',
     metadata: { name: SECRET },
-    data: material(0),
+    data: buildTargetData(0),
   };
   await client.request('POST', secretPath(name), { body: secret });
 }
 
-function material(round: number): TargetData {
+function buildTargetData(round: number): TargetData {
   const text = (size: number) => Buffer.from(`${round} `.padEnd(size, 'x')).toString('base64');
   return { 'tls.crt': text(4000), 'tls.key': text(1700) };
 }
 
 function createTrial(client: KubeClient, names: readonly string[], views: Map<string, TargetView>) {
   let writes = 0;
-  const nothing = () => {};
+  const noop = () => {};
   const watcher = {
-    targetMissing: nothing,
+    targetMissing: noop,
     targetWritten: () => {
       writes += 1;
     },
-    targetFailed: nothing,
-    targetContested: nothing,
+    targetFailed: noop,
+    targetContested: noop,
   };
   const sync = createSecretSync(client, watcher, WRITERS);
   return {
@@ -131,43 +131,46 @@ function createTrial(client: KubeClient, names: readonly string[], views: Map<st
   };
 }
 
-async function bareLoop(
+async function timeBarePatches(
   client: KubeClient,
   names: readonly string[],
   views: Map<string, TargetView>,
   data: TargetData,
 ) {
   const startedMs = performance.now();
-  await eachOf(names, async (name) => {
+  await forEachConcurrently(names, async (name) => {
     const body = { metadata: { resourceVersion: views.get(name)?.resourceVersion }, data };
     await client.request('PATCH', secretPath(name, SECRET), { body, type: MERGE_PATCH });
   });
   return { ms: performance.now() - startedMs };
 }
 
-async function quietPasses(trial: ReturnType<typeof createTrial>, data: TargetData) {
+async function measureIdlePasses(trial: ReturnType<typeof createTrial>, data: TargetData) {
   await trial.sync(data);
-  const [before, writes] = [heapMb(), trial.writes()];
+  const [before, writes] = [measureHeapMb(), trial.writes()];
   const ms: number[] = [];
-  for (let i = 0; i < QUIET_PASSES; i += 1) ms.push((await trial.sync(data)).ms);
+  for (let i = 0; i < IDLE_PASSES; i += 1) ms.push((await trial.sync(data)).ms);
   if (trial.writes() !== writes) throw new Error('a pass wrote a Secret although nothing had changed');
-  return { ms, growthMb: Math.max(0, heapMb() - before) };
+  return { ms, growthMb: Math.max(0, measureHeapMb() - before) };
 }
 
 /** Returns the heap size after a garbage collection. */
-function heapMb(): number {
+function measureHeapMb(): number {
   setFlagsFromString('--expose-gc');
   runInNewContext('gc')();
   return process.memoryUsage().heapUsed / 1e6;
 }
 
-async function listInto(client: KubeClient, views: Map<string, TargetView>): Promise<void> {
+async function refreshViews(client: KubeClient, views: Map<string, TargetView>): Promise<void> {
   const query = { fieldSelector: `metadata.name=${SECRET}` };
   const { items } = await client.request<{ items: readonly Secret[] }>('GET', '/api/v1/secrets', { query });
   for (const secret of items) views.set(secret.metadata.namespace ?? '', viewOf(secret));
 }
 
-async function eachOf(names: readonly string[], work: (name: string) => Promise<unknown>): Promise<void> {
+async function forEachConcurrently(
+  names: readonly string[],
+  work: (name: string) => Promise<unknown>,
+): Promise<void> {
   const queue = names.values();
   const worker = async () => {
     for (const name of queue) await work(name);

@@ -13,11 +13,11 @@ import { fillHistory, OLD_VERSIONS } from '../parts/fill-history.ts';
 import { startOpenBao } from '../parts/openbao.ts';
 import { withProcessorTime } from '../parts/processor.ts';
 
-const FLOOR_IS = 'one bare SQLite transaction (WAL, FULL) and one bare JetStream publish, synced';
-const BAO_IS = "OpenBao's KV version 2, with Raft and a file audit";
+const BASELINE_LABEL = 'one bare SQLite transaction (WAL, FULL) and one bare JetStream publish, synced';
+const BAO_LABEL = "OpenBao's KV version 2, with Raft and a file audit";
 const VALUE = 'x'.repeat(200);
-const MANY = 64;
-const CONCURRENCIES = [1, MANY];
+const MAX_CONCURRENCY = 64;
+const CONCURRENCIES = [1, MAX_CONCURRENCY];
 const GOAL = { atLeast: 0.6 };
 /** V8 keeps optimizing for the first few thousand writes, but real services run for weeks. */
 const WARM_UP_MS = 10_000;
@@ -54,21 +54,22 @@ function createPillar({ api }: BenchStack, isSecret: boolean): Promise<unknown> 
 }
 
 async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
-  await using floor = await startWriteFloor();
+  await using baseline = await startWriteBaseline();
   const rows: Row[] = [];
   for (const concurrency of CONCURRENCIES) {
     const load = { concurrency, ms: trialMs };
-    const found = await interleave(repeats, {
-      ours: () => withProcessorTime(pidsOf(bench), () => drive(load, () => createPillar(bench, false))),
-      floor: () => withProcessorTime({}, () => drive(load, floor.write)),
+    const results = await interleave(repeats, {
+      ours: () =>
+        withProcessorTime(getProcessIds(bench), () => drive(load, () => createPillar(bench, false))),
+      floor: () => withProcessorTime({}, () => drive(load, baseline.write)),
     });
     rows.push({
       what: `writes over HTTP, ${concurrency} at once`,
       unit: '/s',
       better: 'higher',
-      ours: found.ours.perSecond as Spread,
-      floor: found.floor.perSecond,
-      floorIs: FLOOR_IS,
+      ours: results.ours.perSecond as Spread,
+      floor: results.floor.perSecond,
+      floorIs: BASELINE_LABEL,
     });
   }
   return rows;
@@ -76,27 +77,27 @@ async function measurePlain(bench: BenchStack, { repeats, trialMs }: BenchOption
 
 async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOptions): Promise<Row[]> {
   await using bao = await startOpenBao('raft');
-  const pids = pidsOf(bench);
+  const pids = getProcessIds(bench);
   const baoPids: Record<string, number> = { OpenBao: bao.pid, client: process.pid };
-  const writeOurs = () => createPillar(bench, true);
-  const writeTheirs = () => bao.call(`secret/data/p_${randomUUID()}`, { data: { value: VALUE } });
-  await drive({ concurrency: MANY, ms: WARM_UP_MS }, writeOurs);
+  const writeToColonnade = () => createPillar(bench, true);
+  const writeToOpenBao = () => bao.call(`secret/data/p_${randomUUID()}`, { data: { value: VALUE } });
+  await drive({ concurrency: MAX_CONCURRENCY, ms: WARM_UP_MS }, writeToColonnade);
   const rows: Row[] = [];
   for (const concurrency of CONCURRENCIES) {
     const load = { concurrency, ms: trialMs };
     const { ours, theirs } = await interleave(repeats, {
-      ours: () => withProcessorTime(pids, () => drive(load, writeOurs)),
-      theirs: () => withProcessorTime(baoPids, () => drive(load, writeTheirs)),
+      ours: () => withProcessorTime(pids, () => drive(load, writeToColonnade)),
+      theirs: () => withProcessorTime(baoPids, () => drive(load, writeToOpenBao)),
     });
     const what = `secrets written over HTTP, ${concurrency} at once`;
-    const rates = { ours: ours.perSecond as Spread, floor: theirs.perSecond as Spread, floorIs: BAO_IS };
+    const rates = { ours: ours.perSecond as Spread, floor: theirs.perSecond as Spread, floorIs: BAO_LABEL };
     rows.push(against({ what, unit: '/s', better: 'higher', ...rates }, GOAL), {
       what: `${what}, processor time`,
       unit: 'µs',
       better: 'lower',
       ours: ours.all as Spread,
       floor: theirs.all,
-      floorIs: BAO_IS,
+      floorIs: BAO_LABEL,
       note: Object.keys(pids)
         .map((name) => `${name} ${ours[name]?.median.toFixed(0)}`)
         .join(', '),
@@ -105,7 +106,7 @@ async function measureSecrets(bench: BenchStack, { repeats, trialMs }: BenchOpti
   return rows;
 }
 
-function pidsOf({ stack }: BenchStack): Record<string, number> {
+function getProcessIds({ stack }: BenchStack): Record<string, number> {
   return {
     'pillar-api': stack.api.pid,
     'crypto-kms': stack.kms.pid,
@@ -116,15 +117,15 @@ function pidsOf({ stack }: BenchStack): Record<string, number> {
   };
 }
 
-async function startWriteFloor() {
-  const started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir('floor')).path;
-  const nats = started.use(await natsForTests({ configText: 'jetstream { sync_interval: always }\n' }));
+async function startWriteBaseline() {
+  const resources = new AsyncDisposableStack();
+  const dir = resources.use(await tempDir('floor')).path;
+  const nats = resources.use(await natsForTests({ configText: 'jetstream { sync_interval: always }\n' }));
   const connection = await connect({ servers: nats.url });
-  started.defer(() => connection.close());
+  resources.defer(() => connection.close());
   await (await jetstreamManager(connection)).streams.add({ name: 'FLOOR', subjects: ['floor'] });
   const database = new DatabaseSync(path.join(dir, 'floor.sqlite'));
-  started.defer(() => database.close());
+  resources.defer(() => database.close());
   database.exec(
     'PRAGMA journal_mode = WAL; PRAGMA synchronous = FULL; CREATE TABLE t (id TEXT PRIMARY KEY, v TEXT)',
   );
@@ -136,6 +137,6 @@ async function startWriteFloor() {
       insert.run(id, VALUE);
       await stream.publish('floor', VALUE, { msgID: id });
     },
-    [Symbol.asyncDispose]: () => started.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

@@ -14,8 +14,8 @@ if (isRecorded) {
 nats.subscribe('floor.open', {
   callback: (_, message) => {
     const envelopes = message.json<Envelope[]>();
-    const opened = envelopes.map((one) => openEnvelope(kek, one).toString('utf8'));
-    const respond = () => message.respond(JSON.stringify(opened));
+    const plaintexts = envelopes.map((envelope) => openEnvelope(kek, envelope).toString('utf8'));
+    const respond = () => message.respond(JSON.stringify(plaintexts));
     if (isRecorded) void nats.request('floor.record', record, { timeout: 10_000 }).then(respond);
     else respond();
   },

@@ -5,7 +5,7 @@ import { connect } from '@nats-io/transport-node';
 import { Redis } from 'ioredis';
 import { MongoClient } from 'mongodb';
 
-type Read = [stream: string, entries: [id: string, fields: string[]][]][] | null;
+type StreamReadReply = [stream: string, entries: [id: string, fields: string[]][]][] | null;
 
 const { FLOOR_REDIS = '', FLOOR_NATS, FLOOR_MONGO, FLOOR_ENVELOPES = '', FLOOR_REPLY_BYTES } = process.env;
 const options = { protocol: 2, disableClientInfo: true } as const;
@@ -18,7 +18,7 @@ const readClock = FLOOR_MONGO === undefined ? undefined : await openClock(FLOOR_
 await commands.xgroup('CREATE', 'floor:req', 'floor', '0', 'MKSTREAM').catch(() => {});
 process.stdout.write('ready\n');
 for (;;) {
-  const read = (await reader.xreadgroup(
+  const streams = (await reader.xreadgroup(
     ...([
       'GROUP',
       'floor',
@@ -31,8 +31,8 @@ for (;;) {
       'floor:req',
       '>',
     ] as const),
-  )) as Read;
-  for (const [, entries] of read ?? []) for (const [id] of entries) void answer(id);
+  )) as StreamReadReply;
+  for (const [, entries] of streams ?? []) for (const [id] of entries) void handleRequest(id);
 }
 
 /** Returns a linearizable read. Requests that arrive during one read share the next, as they do in a merger. */
@@ -51,7 +51,7 @@ async function openClock(url: string): Promise<() => Promise<unknown>> {
   };
 }
 
-async function answer(id: string): Promise<void> {
+async function handleRequest(id: string): Promise<void> {
   await readClock?.();
   const message = await nats.request('floor.open', FLOOR_ENVELOPES, { timeout: 10_000 });
   const reply = JSON.stringify({ id, ok: true, pillar: { opened: message.json<string[]>(), padding } });

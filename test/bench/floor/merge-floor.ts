@@ -23,15 +23,15 @@ export async function startMergeFloor(
   replyBytes: number,
   { recorded = false, mongoUrl }: { recorded?: boolean; mongoUrl?: string | undefined } = {},
 ): Promise<MergeFloor> {
-  const started = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   try {
-    const dir = started.use(await tempDir('floor')).path;
-    const nats = started.use(
+    const dir = resources.use(await tempDir('floor')).path;
+    const nats = resources.use(
       await natsForTests({
         configText: `max_payload: 4194304\n${recorded ? 'jetstream { sync_interval: always }\n' : ''}`,
       }),
     );
-    const redis = started.use(await redisForTests());
+    const redis = resources.use(await redisForTests());
     const redisUrl = `redis://${redis.adminUser}:${redis.adminPassword}@${redis.host}:${redis.port}`;
     const kekText = randomBytes(32).toString('base64');
     const kek = kekOf(kekText);
@@ -47,34 +47,34 @@ export async function startMergeFloor(
       FLOOR_REPLY_BYTES: String(replyBytes),
       ...(mongoUrl === undefined ? {} : { FLOOR_MONGO: mongoUrl }),
     };
-    const kms = started.use(await startPart(dir, 'echo-kms', env));
-    const merger = started.use(await startPart(dir, 'echo-merger', env));
-    const open = () => {
-      const one = new Redis(redisUrl, { protocol: 2, disableClientInfo: true });
-      started.defer(() => one.disconnect());
-      return one;
+    const kms = resources.use(await startEchoProcess(dir, 'echo-kms', env));
+    const merger = resources.use(await startEchoProcess(dir, 'echo-merger', env));
+    const connectRedis = () => {
+      const client = new Redis(redisUrl, { protocol: 2, disableClientInfo: true });
+      resources.defer(() => client.disconnect());
+      return client;
     };
-    const commands = open();
+    const commands = connectRedis();
     const idle: Redis[] = [];
     const request = 'x'.repeat(REQUEST_BYTES);
     return {
       pids: { client: process.pid, kms: kms.pid, merger: merger.pid, nats: nats.pid, redis: redis.pid },
       async ask() {
         const id = await commands.xadd('floor:req', '*', 'data', request);
-        const redis = idle.pop() ?? open();
+        const redis = idle.pop() ?? connectRedis();
         const popped = await redis.blpop(`floor:rep:${id}`, 10);
         idle.push(redis);
         if (JSON.parse(popped?.[1] ?? 'null')?.id !== id) throw new Error('the baseline did not respond');
       },
-      [Symbol.asyncDispose]: () => started.disposeAsync(),
+      [Symbol.asyncDispose]: () => resources.disposeAsync(),
     };
   } catch (error) {
-    await started.disposeAsync();
+    await resources.disposeAsync();
     throw error;
   }
 }
 
-async function startPart(dir: string, name: string, env: Record<string, string>): Promise<Child> {
+async function startEchoProcess(dir: string, name: string, env: Record<string, string>): Promise<Child> {
   const logFile = path.join(dir, `${name}.log`);
   const child = await startChild({
     command: process.execPath,

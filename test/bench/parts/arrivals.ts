@@ -19,7 +19,7 @@ export function watchArrivals(): Arrivals {
     async roundTrip(publish) {
       const id = randomUUID();
       const { promise, resolve, reject } = Promise.withResolvers<void>();
-      using _limit = setTimeout(() => reject(new Error('an event did not arrive')), LOST_AFTER_MS);
+      using _timeout = setTimeout(() => reject(new Error('an event did not arrive')), LOST_AFTER_MS);
       waiting.set(id, resolve);
       await Promise.all([publish(id), promise]).finally(() => waiting.delete(id));
     },

@@ -14,9 +14,9 @@ export async function askAll(masters: readonly AskingMaster[]): Promise<number> 
   const startedMs = performance.now();
   await Promise.all(
     masters.flatMap(({ bridges, minions }) => {
-      const left = [...minions];
+      const remaining = [...minions];
       return bridges.map(async (bridge) => {
-        for (let id = left.pop(); id !== undefined; id = left.pop()) {
+        for (let id = remaining.pop(); id !== undefined; id = remaining.pop()) {
           const { pillar } = await askForPillar(bridge, id);
           const { own } = pillar as Record<string, Value>;
           if (own !== id) throw new Error(`${id} was given the pillar of ${String(own)}`);

@@ -48,28 +48,28 @@ export type BenchStack = AsyncDisposable & {
 export async function startBenchStack(
   store: BenchStore,
   mergers = 1,
-  more: Readonly<Record<string, string>> = {},
+  extraEnv: Readonly<Record<string, string>> = {},
 ): Promise<BenchStack> {
-  const started = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   try {
-    const dir = started.use(await tempDir('bench')).path;
+    const dir = resources.use(await tempDir('bench')).path;
     const mongo =
-      store === 'mongo' ? started.use(await startReplicaSet({ cacheGib: MONGO_CACHE_GIB })) : undefined;
+      store === 'mongo' ? resources.use(await startReplicaSet({ cacheGib: MONGO_CACHE_GIB })) : undefined;
     const [hosts, options = ''] = mongo?.url.split('/?') ?? [];
     const env: Record<string, string> =
       mongo === undefined ? {} : { STORE_URL: `${hosts?.replace(/\/$/u, '')}/${nameDatabase()}?${options}` };
     // Lift the per-master rate limit, because a single master generates all of the load here.
     env.KMS_OPENS_PER_SECOND = '1000000';
-    Object.assign(env, more);
-    const stack = started.use(await startStack({ dir, report: () => {}, mergers, env }));
+    Object.assign(env, extraEnv);
+    const stack = resources.use(await startStack({ dir, report: () => {}, mergers, env }));
     const api = createApiClient(stack.api.url, stack.secrets.adminToken);
-    const connect = (credentials: MasterCredentials, more: Partial<BridgeClientOptions>) => {
+    const connect = (credentials: MasterCredentials, overrides: Partial<BridgeClientOptions>) => {
       const { redisUser: username, redisPassword: password, master, token } = credentials;
       const { host, port } = stack.redis;
       // Use a native JSON parser, as Salt and the baseline's client do.
       const readReply = JSON.parse;
-      return started.use(
-        connectBridge({ host, port, username, password, master, token, readReply, ...more }),
+      return resources.use(
+        connectBridge({ host, port, username, password, master, token, readReply, ...overrides }),
       );
     };
     return {
@@ -85,10 +85,10 @@ export async function startBenchStack(
       },
       connect: (credentials, sharedReader = false) => connect(credentials, { sharedReader }),
       connectSealed: (credentials) => connect(credentials, { bridgeKey: stack.secrets.bridgeKey?.publicKey }),
-      [Symbol.asyncDispose]: () => started.disposeAsync(),
+      [Symbol.asyncDispose]: () => resources.disposeAsync(),
     };
   } catch (error) {
-    await started.disposeAsync();
+    await resources.disposeAsync();
     throw error;
   }
 }
@@ -126,7 +126,7 @@ export async function askForPillar(bridge: BridgeClient, minionId = BENCH_MINION
   return reply;
 }
 
-const WARMING_AT_ONCE = 32;
+const WARM_UP_CONCURRENCY = 32;
 
 /**
  * Requests `count` merges, cycling through the minions, so that V8 optimizes the code as it would in a long-running
@@ -137,11 +137,11 @@ export async function warmMerges(
   count: number,
   minions: readonly string[] = [BENCH_MINION],
 ): Promise<void> {
-  let left = count;
-  const askAll = async () => {
-    while (left-- > 0) await askForPillar(bridge, minions[left % minions.length]);
+  let remaining = count;
+  const runWorker = async () => {
+    while (remaining-- > 0) await askForPillar(bridge, minions[remaining % minions.length]);
   };
-  await Promise.all(Array.from({ length: WARMING_AT_ONCE }, askAll));
+  await Promise.all(Array.from({ length: WARM_UP_CONCURRENCY }, runWorker));
 }
 
 /** There are 20 pillars, four in each of five scopes. One pillar per scope holds a secret. */
@@ -170,18 +170,18 @@ export async function fillBenchEstate(api: ApiClient, master: string): Promise<v
     ...tree.map((collection_id) => ({ tgt_type: 'collection', collection_id })),
     { tgt_type: 'minion', master, minion_id: BENCH_MINION },
   ];
-  for (const [s, target] of targets.entries())
+  for (const [scopeIndex, target] of targets.entries())
     for (let i = 0; i < PER_SCOPE; i++)
       await api.call(
         'POST',
         '/pillars',
-        fromPlain({ ...target, name: `pillar_${s}_${i}`, ...contentOf(s, i) }),
+        fromPlain({ ...target, name: `pillar_${scopeIndex}_${i}`, ...buildPillarContent(scopeIndex, i) }),
       );
   await addSchema(api, 'root:pillar_0_1', 'n');
 }
 
 /** Two of the five scopes have a secret field and a reference, while the others have a whole secret. */
-function contentOf(scope: number, index: number): object {
+function buildPillarContent(scope: number, index: number): object {
   const secret = `secret number ${scope}`;
   const value = { n: index, ratio: 0.5, text: 'x'.repeat(PLAIN_BYTES) };
   if (scope % 2 === 0) return index === 0 ? { value: secret, is_secret: true } : { value };

@@ -17,21 +17,22 @@ export type CpuQuota = AsyncDisposable & {
 
 /** @throws Error if not run as root, or if the `cpu` cgroup controller is missing */
 export async function createCpuQuota(pid: number): Promise<CpuQuota> {
-  await using created = new AsyncDisposableStack();
+  await using setup = new AsyncDisposableStack();
   const membership = await readFile(`/proc/${pid}/cgroup`, 'utf8');
-  const [, own = '/'] = (IS_V2 ? /^0::(.*)$/mu : /^\d+:(?:\w+,)*cpu(?:,\w+)*:(.*)$/mu).exec(membership) ?? [];
-  const home = path.join(HIERARCHY, own);
+  const [, cgroupPath = '/'] =
+    (IS_V2 ? /^0::(.*)$/mu : /^\d+:(?:\w+,)*cpu(?:,\w+)*:(.*)$/mu).exec(membership) ?? [];
+  const originalCgroup = path.join(HIERARCHY, cgroupPath);
   // In cgroup v2, a cgroup that contains processes cannot delegate a controller to its children.
-  const dir = path.join(IS_V2 ? ROOT : home, `colonnade-bench-${pid}`);
+  const dir = path.join(IS_V2 ? ROOT : originalCgroup, `colonnade-bench-${pid}`);
   const moveTo = (cgroup: string) => writeFile(path.join(cgroup, 'cgroup.procs'), String(pid));
   await mkdir(dir).catch((cause: unknown) => {
     throw new Error(`cannot create the cgroup ${dir}; run this figure as root`, { cause });
   });
-  created.defer(() => rmdir(dir));
+  setup.defer(() => rmdir(dir));
   await moveTo(dir);
   // If the process has exited, it has already left the cgroup.
-  created.defer(() => moveTo(home).catch(() => {}));
-  const owned = created.move();
+  setup.defer(() => moveTo(originalCgroup).catch(() => {}));
+  const resources = setup.move();
   return {
     async limitTo(cores) {
       const quotaUs = Math.round(cores * PERIOD_US);
@@ -44,6 +45,6 @@ export async function createCpuQuota(pid: number): Promise<CpuQuota> {
       const count = (name: string) => Number(new RegExp(`^${name} (\\d+)$`, 'mu').exec(stat)?.[1]);
       return { all: count('nr_periods'), throttled: count('nr_throttled') };
     },
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

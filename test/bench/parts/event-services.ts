@@ -9,7 +9,7 @@ import { stackForTests, type TestStack } from '../../support/stack.ts';
 import { watchArrivals } from './arrivals.ts';
 
 /** Publishes an event from the service whose turn it is, and waits until its subscriber has it. */
-export type Send = (turn: number) => Promise<void>;
+export type Send = (index: number) => Promise<void>;
 
 export const NO_RATE_LIMIT = { EVENTS_PER_MINUTE: '100000000' };
 const ORDER_TYPE = {
@@ -17,9 +17,10 @@ const ORDER_TYPE = {
   schema: { type: 'object', required: ['total'], properties: { total: { type: 'integer' } } },
 };
 
-const orderOf = (id: string): object => ({ id, type: ORDER_TYPE.type, data: { total: 42 } });
-const publishSubject = (service: string): string => `colonnade.publish.v1.${service}`;
-const namesOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `shop-${index}`);
+const buildOrderEvent = (id: string): object => ({ id, type: ORDER_TYPE.type, data: { total: 42 } });
+const getPublishSubject = (service: string): string => `colonnade.publish.v1.${service}`;
+const buildServiceNames = (count: number): string[] =>
+  Array.from({ length: count }, (_, index) => `shop-${index}`);
 
 /** Starts an installation with an exchange and the default durability. */
 export function startEventStack(env: Readonly<Record<string, string>> = {}): Promise<TestStack> {
@@ -28,7 +29,7 @@ export function startEventStack(env: Readonly<Record<string, string>> = {}): Pro
 
 /** Registers services whose events have a schema. Each subscribes to the events of the one before it. */
 export async function registerRing(stack: Stack, count: number): Promise<Host[]> {
-  const names = namesOf(count);
+  const names = buildServiceNames(count);
   const hosts: Host[] = [];
   for (const [index, name] of names.entries()) {
     const subscription = { events: [`${names.at(index - 1)}:*`] };
@@ -38,27 +39,34 @@ export async function registerRing(stack: Stack, count: number): Promise<Host[]>
 }
 
 /** Starts a NATS server that has a work queue for each service, with the same names and sync setting as ours. */
-export async function startBareQueues(owner: AsyncDisposableStack, count: number): Promise<NatsUser[]> {
-  const server = owner.use(await natsForTests({ configText: 'jetstream { sync_interval: always }' }));
+export async function startBareQueues(resources: AsyncDisposableStack, count: number): Promise<NatsUser[]> {
+  const server = resources.use(await natsForTests({ configText: 'jetstream { sync_interval: always }' }));
   const login = () => connect({ servers: server.url, noAsyncTraces: true });
-  const manager = await jetstreamManager(owner.adopt(await login(), (one) => one.close()));
-  for (const id of namesOf(count)) {
+  const manager = await jetstreamManager(resources.adopt(await login(), (connection) => connection.close()));
+  for (const id of buildServiceNames(count)) {
     const name = `INBOX_${id}`;
-    await manager.streams.add({ name, subjects: [publishSubject(id)], retention: RetentionPolicy.Workqueue });
+    await manager.streams.add({
+      name,
+      subjects: [getPublishSubject(id)],
+      retention: RetentionPolicy.Workqueue,
+    });
     await manager.consumers.add(name, { durable_name: id, ack_policy: AckPolicy.Explicit });
   }
-  return namesOf(count).map((id) => ({ id, login }));
+  return buildServiceNames(count).map((id) => ({ id, login }));
 }
 
 type NatsUser = { id: string; login(): Promise<NatsConnection> };
 
 /** Gives each service its own connection, on which it publishes, receives and acknowledges. */
-export async function overNats(owner: AsyncDisposableStack, services: readonly NatsUser[]): Promise<Send> {
+export async function overNats(
+  resources: AsyncDisposableStack,
+  services: readonly NatsUser[],
+): Promise<Send> {
   const arrivals = watchArrivals();
   const publishers: ((id: string) => Promise<unknown>)[] = [];
   for (const service of services) {
     const client = jetstream(
-      owner.adopt(await service.login(), (one) => one.close()),
+      resources.adopt(await service.login(), (connection) => connection.close()),
       { timeout: 30_000 },
     );
     const inbox = await client.consumers.get(`INBOX_${service.id}`, service.id);
@@ -68,14 +76,16 @@ export async function overNats(owner: AsyncDisposableStack, services: readonly N
         arrivals.note(message.json<{ id: string }>().id);
       },
     });
-    owner.defer(() => messages.stop());
-    publishers.push((id) => client.publish(publishSubject(service.id), JSON.stringify(orderOf(id))));
+    resources.defer(() => messages.stop());
+    publishers.push((id) =>
+      client.publish(getPublishSubject(service.id), JSON.stringify(buildOrderEvent(id))),
+    );
   }
-  return (turn) => arrivals.roundTrip(async (id) => await publishers[turn % publishers.length]?.(id));
+  return (index) => arrivals.roundTrip(async (id) => await publishers[index % publishers.length]?.(id));
 }
 
 /** Each service publishes one event per request, and keeps one poll open. */
-export function overHttp(owner: AsyncDisposableStack, hosts: readonly Host[]): Send {
+export function overHttp(resources: AsyncDisposableStack, hosts: readonly Host[]): Send {
   const arrivals = watchArrivals();
   let isStopping = false;
   const receive = async (host: Host) => {
@@ -87,25 +97,25 @@ export function overHttp(owner: AsyncDisposableStack, hosts: readonly Host[]): S
     }
   };
   const receiving = Promise.all(hosts.map(receive));
-  owner.defer(async () => {
+  resources.defer(async () => {
     isStopping = true;
     await receiving;
   });
-  return (turn) =>
-    arrivals.roundTrip((id) => post(hosts[turn % hosts.length] as Host, '/events', orderOf(id)));
+  return (index) =>
+    arrivals.roundTrip((id) => post(hosts[index % hosts.length] as Host, '/events', buildOrderEvent(id)));
 }
 
-type Polled = { items: { event: { id: string }; receipt: string }[] };
+type PollResponse = { items: { event: { id: string }; receipt: string }[] };
 
 /**
  * Uses `node:http`, because `fetch` would take much of the CPU time that the client shares with the services.
  * @throws if the request is refused
  */
-export async function post({ url, token }: Host, route: string, body: object): Promise<Polled> {
+export async function post({ url, token }: Host, route: string, body: object): Promise<PollResponse> {
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
-  const sent = request(url + route, { method: 'POST', headers }).end(JSON.stringify(body));
-  const [answer] = (await once(sent, 'response')) as [IncomingMessage];
-  const text = (await answer.setEncoding('utf8').toArray()).join('');
-  if (Number(answer.statusCode) >= 300) throw new Error(`${route}: ${answer.statusCode} ${text}`);
+  const clientRequest = request(url + route, { method: 'POST', headers }).end(JSON.stringify(body));
+  const [response] = (await once(clientRequest, 'response')) as [IncomingMessage];
+  const text = (await response.setEncoding('utf8').toArray()).join('');
+  if (Number(response.statusCode) >= 300) throw new Error(`${route}: ${response.statusCode} ${text}`);
   return JSON.parse(text || '{}');
 }

@@ -12,15 +12,15 @@ const ROUND_MS = 2 * 86_400_000;
  * Adds 100 pillars to the estate of `fillBenchEstate`, and rewrites them every other day until today. Only the length of
  * the history depends on `versions`.
  */
-export async function fillHistory(place: string, versions: number): Promise<void> {
-  await using store = await openFilled(place);
+export async function fillHistory(storeLocation: string, versions: number): Promise<void> {
+  await using store = await openFilled(storeLocation);
   const role = collectionTarget('role', (await store.getCollection('role'))?.owner ?? '');
   const content = { value: FILLED_VALUE, isSecret: false };
-  const records = Array.from({ length: PILLARS }, (_, n) => ({
-    ...(n % 2 === 0 ? rootTarget : role),
+  const records = Array.from({ length: PILLARS }, (_, i) => ({
+    ...(i % 2 === 0 ? rootTarget : role),
     ...content,
     pid: randomUUID(),
-    name: `setting_${n}`,
+    name: `setting_${i}`,
   }));
   const rounds = versions / PILLARS;
   for (let round = 1; round <= rounds; round++) {

@@ -6,12 +6,12 @@ import { packStoredValue } from '../../../packages/estate-store/src/mongo/stored
 import { TABLE_NAMES } from '../../../packages/estate-store/src/mongo/table-names.ts';
 import { FILLED_VALUE } from './fill.ts';
 
-const MINIONS_AT_ONCE = 500;
-const NAMES = Array.from({ length: 9 }, (_, n) => `pillar_${n}`);
+const MINION_BATCH_SIZE = 500;
+const NAMES = Array.from({ length: 9 }, (_, i) => `pillar_${i}`);
 /** The number of pillars per minion, including `own`, which holds the minion's ID. */
 export const OWN_PILLARS = NAMES.length + 1;
 
-type Filled = 'minions' | 'pillars' | 'versions';
+type FilledTable = 'minions' | 'pillars' | 'versions';
 export type FilledMinion = { master: string; id: string; collections: readonly string[] };
 
 /**
@@ -19,36 +19,39 @@ export type FilledMinion = { master: string; id: string; collections: readonly s
  * the store's code and indexed as usual, but are inserted without transactions or events.
  */
 export async function fillMongo(
-  place: string,
+  mongoUrl: string,
   minions: readonly FilledMinion[],
   report: (text: string) => void,
 ): Promise<void> {
-  await using client = new MongoClient(place);
-  const of = (table: Filled) => client.db().collection(TABLE_NAMES[table]);
-  const insert = (table: Filled, rows: readonly object[]) =>
-    of(table).insertMany(
+  await using client = new MongoClient(mongoUrl);
+  const getCollection = (table: FilledTable) => client.db().collection(TABLE_NAMES[table]);
+  const insert = (table: FilledTable, rows: readonly object[]) =>
+    getCollection(table).insertMany(
       rows.map((row) => toDocument(table, row)),
       { ordered: false },
     );
-  const rebuilds = [await dropIndexes(of('pillars')), await dropIndexes(of('versions'))];
+  const rebuilds = [
+    await dropIndexes(getCollection('pillars')),
+    await dropIndexes(getCollection('versions')),
+  ];
   const atMs = Date.now();
-  const made = { createdBy: 'bench', updatedBy: 'bench', createdAtMs: atMs, updatedAtMs: atMs, tick: 1 };
-  const pillarsOf = ({ master, id }: FilledMinion) =>
+  const metadata = { createdBy: 'bench', updatedBy: 'bench', createdAtMs: atMs, updatedAtMs: atMs, tick: 1 };
+  const buildPillars = ({ master, id }: FilledMinion) =>
     [['own', id] as const, ...NAMES.map((name) => [name, FILLED_VALUE] as const)].map(([name, value]) => ({
       ...minionTarget(id, master),
-      ...made,
+      ...metadata,
       pid: randomUUID(),
       name,
       value: packStoredValue(value),
       isSecret: false,
     }));
-  for (let at = 0; at < minions.length; at += MINIONS_AT_ONCE) {
-    const some = minions.slice(at, at + MINIONS_AT_ONCE);
-    const records = some.map((minion) => ({ ...minion, registeredBy: 'bench', tick: 1 }));
-    const pillars = some.flatMap(pillarsOf);
+  for (let offset = 0; offset < minions.length; offset += MINION_BATCH_SIZE) {
+    const batch = minions.slice(offset, offset + MINION_BATCH_SIZE);
+    const records = batch.map((minion) => ({ ...minion, registeredBy: 'bench', tick: 1 }));
+    const pillars = batch.flatMap(buildPillars);
     const versions = pillars.map((pillar) => ({ ...pillar, op: 'create', purged: false }));
     await Promise.all([insert('minions', records), insert('pillars', pillars), insert('versions', versions)]);
-    if ((at + MINIONS_AT_ONCE) % 10_000 === 0) report(`stored ${at + some.length} minions`);
+    if ((offset + MINION_BATCH_SIZE) % 10_000 === 0) report(`stored ${offset + batch.length} minions`);
   }
   await Promise.all(rebuilds.map((rebuild) => rebuild()));
 }
@@ -67,8 +70,8 @@ async function dropIndexes(collection: Collection): Promise<() => Promise<unknow
  * Returns the bytes that the estate's documents and indexes occupy on one member's disk, excluding the oplog and
  * journal.
  */
-export async function diskOfMongo(place: string): Promise<number> {
-  await using client = new MongoClient(place);
+export async function diskOfMongo(mongoUrl: string): Promise<number> {
+  await using client = new MongoClient(mongoUrl);
   await client.db('admin').command({ fsync: 1 });
   return (await client.db().stats()).totalSize;
 }

@@ -13,8 +13,8 @@ export const FILLED_VALUE = fromPlain({
 });
 
 /** Opens the store for direct writes, because a million pillars would take an hour over HTTP. */
-export function openFilled(place: string): Promise<EstateStore> {
-  return openEstateStore(parsePlace(place));
+export function openFilled(storeLocation: string): Promise<EstateStore> {
+  return openEstateStore(parsePlace(storeLocation));
 }
 
 /**
@@ -29,7 +29,7 @@ export async function fillPillars(
   report: (text: string) => void = () => {},
 ): Promise<void> {
   const step = Math.max(BATCH, (to - from) / 10);
-  let told = from + step;
+  let nextReportAt = from + step;
   for (let minion = Math.ceil(from / PILLARS_PER_MINION); minion * PILLARS_PER_MINION < to; minion += BATCH) {
     const end = Math.min(minion + BATCH, Math.ceil(to / PILLARS_PER_MINION));
     const ids = Array.from({ length: end - minion }, (_, i) => filledMinion(minion + i));
@@ -38,15 +38,15 @@ export async function fillPillars(
       ids.map((id) => putMinion(master, id)),
     );
   }
-  for (let at = from; at < to; at += BATCH) {
-    const numbers = Array.from({ length: Math.min(BATCH, to - at) }, (_, i) => at + i);
+  for (let offset = from; offset < to; offset += BATCH) {
+    const numbers = Array.from({ length: Math.min(BATCH, to - offset) }, (_, i) => offset + i);
     await write(
       store,
-      numbers.map((n) => createPillar(master, n)),
+      numbers.map((index) => createPillar(master, index)),
     );
-    if (at + BATCH < told) continue;
-    told += step;
-    report(`wrote ${Math.min(at + BATCH, to)} of ${to} pillars`);
+    if (offset + BATCH < nextReportAt) continue;
+    nextReportAt += step;
+    report(`wrote ${Math.min(offset + BATCH, to)} of ${to} pillars`);
   }
 }
 
@@ -66,14 +66,14 @@ function putMinion(master: string, id: string): Mutation {
   };
 }
 
-function createPillar(master: string, n: number): Mutation {
-  const tgtId = filledMinion(Math.floor(n / PILLARS_PER_MINION));
+function createPillar(master: string, index: number): Mutation {
+  const tgtId = filledMinion(Math.floor(index / PILLARS_PER_MINION));
   const record = {
     pid: randomUUID(),
     tgtType: 'minion' as const,
     tgtId,
     pillarenv: minionEnv(tgtId, master),
-    name: `pillar_${n % PILLARS_PER_MINION}`,
+    name: `pillar_${index % PILLARS_PER_MINION}`,
     value: FILLED_VALUE,
     isSecret: false,
   };

@@ -20,9 +20,9 @@ export const MASTER = 'salt';
 const MINIONS_PER_ROLE = 12.5;
 const MINIONS_PER_SITE = 50;
 /** Keeps each import within what one MongoDB transaction can hold. */
-const IMPORTED_AT_ONCE = 10_000;
-const WRITTEN_AT_ONCE = 1000;
-const GENERATING_MS = 900_000;
+const IMPORT_BATCH_SIZE = 10_000;
+const WRITE_BATCH_SIZE = 1000;
+const PASSWORD_TIMEOUT_MS = 900_000;
 
 export type Shape = ReturnType<typeof shapeOf>;
 
@@ -32,15 +32,19 @@ export function shapeOf(minions: number) {
   // One site fewer mixes the members of a role over several sites.
   const sites = minions / MINIONS_PER_SITE - 1;
   /** The members of every tenth role are in production, and so in the collection `prod`. */
-  const minion = (n: number) => {
-    const [role, site, isProd] = [`role-${n % roles}`, `site-${n % sites}`, (n % roles) % 10 === 0];
-    const id = `${isProd ? 'prod' : 'host'}-${String(n).padStart(7, '0')}.example`;
+  const minion = (index: number) => {
+    const [role, site, isProd] = [
+      `role-${index % roles}`,
+      `site-${index % sites}`,
+      (index % roles) % 10 === 0,
+    ];
+    const id = `${isProd ? 'prod' : 'host'}-${String(index).padStart(7, '0')}.example`;
     const facts = {
       hostname: id,
       os: { name: 'Debian', version: '13' },
-      ips: [`10.${n >> 16}.${(n >> 8) & 255}.${n & 255}`],
+      ips: [`10.${index >> 16}.${(index >> 8) & 255}.${index & 255}`],
       roles: [role],
-      properties: { grains: { site, num_cpus: 4, rack: `r${n % 40}` } },
+      properties: { grains: { site, num_cpus: 4, rack: `r${index % 40}` } },
     };
     return { id, facts, collections: [...(isProd ? ['prod'] : []), role, site] };
   };
@@ -63,72 +67,79 @@ export function settingsOf(revision: number) {
  */
 export async function fillGrowingEstate(bench: BenchStack, shape: Shape): Promise<void> {
   await bench.addMaster(MASTER);
-  for (const records of [collectionsOf(shape), secretsOf(shape)])
-    for (let at = 0; at < records.length; at += IMPORTED_AT_ONCE)
-      await importRecords(bench.api, records.slice(at, at + IMPORTED_AT_ONCE));
+  for (const records of [buildCollectionRecords(shape), buildSecretRecords(shape)])
+    for (let offset = 0; offset < records.length; offset += IMPORT_BATCH_SIZE)
+      await importRecords(bench.api, records.slice(offset, offset + IMPORT_BATCH_SIZE));
   await using store = await openFilled(bench.place);
   const { owner = '' } = (await store.getCollection('prod')) ?? {};
-  await writeEach(store, 1, () => plainPillars(rootTarget, numbered('base', 31)));
-  await writeEach(store, shape.roles, (n) =>
-    plainPillars(collectionTarget(`role-${n}`, owner), [...numbered(`service${n}`, 8), 'base_1']),
+  await writeEach(store, 1, () => buildPlainPillars(rootTarget, buildNumberedNames('base', 31)));
+  await writeEach(store, shape.roles, (index) =>
+    buildPlainPillars(collectionTarget(`role-${index}`, owner), [
+      ...buildNumberedNames(`service${index}`, 8),
+      'base_1',
+    ]),
   );
-  await writeEach(store, shape.sites, (n) =>
-    plainPillars(collectionTarget(`site-${n}`, owner), ['base_2', 'dns', 'mirror']),
+  await writeEach(store, shape.sites, (index) =>
+    buildPlainPillars(collectionTarget(`site-${index}`, owner), ['base_2', 'dns', 'mirror']),
   );
   await addSchema(bench.api, 'collection:role-2:service2_0', 'port');
-  await writeEach(store, shape.minions, (n) => minionChanges(shape.minion(n)));
+  await writeEach(store, shape.minions, (index) => buildMinionChanges(shape.minion(index)));
   if (bench.storePids.length > 0) await insertInventories(bench.place, shape);
-  else await writeEach(store, shape.minions, (n) => [inventoryChange(shape.minion(n))]);
+  else await writeEach(store, shape.minions, (index) => [buildInventoryChange(shape.minion(index))]);
   // A new reference also makes pillar-api look for missing passwords. `force` skips a pass over all minions.
   const outline = { site: { '!ref': 'colonnade:grains:site' } };
   await bench.api.call('POST', '/pillars?force=true', { tgt_type: 'root', name: 'location', outline });
-  const last = range(shape.minions).findLast((n) => hasPassword(n % shape.roles)) ?? 0;
+  const last = range(shape.minions).findLast((index) => hasPassword(index % shape.roles)) ?? 0;
   const pillarenv = [minionEnv(shape.minion(last).id, MASTER)];
   const isDone = async () => (await store.pickPillars({ pillarenv, isSecret: true })).length > 0;
-  await waitFor('the last password', isDone, { limitMs: GENERATING_MS, everyMs: 500 });
+  await waitFor('the last password', isDone, { limitMs: PASSWORD_TIMEOUT_MS, everyMs: 500 });
 }
 
 function range(count: number): number[] {
-  return Array.from({ length: count }, (_, n) => n);
+  return Array.from({ length: count }, (_, index) => index);
 }
 
 function hasPassword(role: number): boolean {
   return role % 20 === 1;
 }
 
-function collectionsOf({ roles, sites }: Shape): object[] {
+function buildCollectionRecords({ roles, sites }: Shape): object[] {
   const collection = (id: string, rule: object) => ({ kind: 'collection', id, name: id, rule });
-  const named = (kind: string, field: string) => (n: number) =>
-    collection(`${kind}-${n}`, { field, op: 'eq', value: `${kind}-${n}` });
+  const createCollectionBuilder = (kind: string, field: string) => (index: number) =>
+    collection(`${kind}-${index}`, { field, op: 'eq', value: `${kind}-${index}` });
   return [
     collection('prod', { field: 'minion_id', op: 'glob', pattern: 'prod-*' }),
-    ...range(roles).map(named('role', 'roles')),
-    ...range(sites).map(named('site', 'properties.grains.site')),
+    ...range(roles).map(createCollectionBuilder('role', 'roles')),
+    ...range(sites).map(createCollectionBuilder('site', 'properties.grains.site')),
   ];
 }
 
-function secretsOf({ roles, sites }: Shape): object[] {
-  const within = (id: string) => ({ kind: 'pillar', tgt_type: 'collection', collection_id: id });
+function buildSecretRecords({ roles, sites }: Shape): object[] {
+  const toCollectionPillar = (id: string) => ({ kind: 'pillar', tgt_type: 'collection', collection_id: id });
   const secret = (name: string) => ({ name, value: `the value of ${name}`, is_secret: true });
-  const outlineOf = (n: number) => ({
-    port: { '!ref': `service${n}_0:port` },
-    token: { '!secret': `the token of role ${n}` },
+  const buildOutline = (index: number) => ({
+    port: { '!ref': `service${index}_0:port` },
+    token: { '!secret': `the token of role ${index}` },
     balancer: { '!text': `\${colonnade:grains:site}-lb` },
-    ...(hasPassword(n) && { password: { '!generate': { type: 'password', per: 'minion' } } }),
+    ...(hasPassword(index) && { password: { '!generate': { type: 'password', per: 'minion' } } }),
   });
   return [
-    ...numbered('vault', 8).map((name) => ({ kind: 'pillar', tgt_type: 'root', ...secret(name) })),
-    ...range(roles).map((n) => ({ ...within(`role-${n}`), ...secret(`vault${n}`) })),
-    ...range(roles).map((n) => ({ ...within(`role-${n}`), name: `app${n}`, outline: outlineOf(n) })),
-    ...range(sites).map((n) => ({ ...within(`site-${n}`), ...secret('site_vault') })),
+    ...buildNumberedNames('vault', 8).map((name) => ({ kind: 'pillar', tgt_type: 'root', ...secret(name) })),
+    ...range(roles).map((index) => ({ ...toCollectionPillar(`role-${index}`), ...secret(`vault${index}`) })),
+    ...range(roles).map((index) => ({
+      ...toCollectionPillar(`role-${index}`),
+      name: `app${index}`,
+      outline: buildOutline(index),
+    })),
+    ...range(sites).map((index) => ({ ...toCollectionPillar(`site-${index}`), ...secret('site_vault') })),
   ];
 }
 
-function numbered(prefix: string, count: number): string[] {
-  return range(count).map((n) => `${prefix}_${n}`);
+function buildNumberedNames(prefix: string, count: number): string[] {
+  return range(count).map((index) => `${prefix}_${index}`);
 }
 
-function plainPillars(target: ResolvedTarget, names: readonly string[]): ImportChange[] {
+function buildPlainPillars(target: ResolvedTarget, names: readonly string[]): ImportChange[] {
   const value = fromPlain(settingsOf(0));
   return names.map((name) => ({
     kind: 'pillar.create',
@@ -136,26 +147,26 @@ function plainPillars(target: ResolvedTarget, names: readonly string[]): ImportC
   }));
 }
 
-function minionChanges({ id, collections: byRule }: ReturnType<Shape['minion']>): ImportChange[] {
+function buildMinionChanges({ id, collections: byRule }: ReturnType<Shape['minion']>): ImportChange[] {
   const record = { master: MASTER, id, collections: [], registeredBy: 'bench' };
   return [
     { kind: 'minion.put', expect: 'absent', record, byRule },
-    ...plainPillars(minionTarget(id, MASTER), ['network']),
+    ...buildPlainPillars(minionTarget(id, MASTER), ['network']),
   ];
 }
 
-function inventoryChange({ id, facts }: ReturnType<Shape['minion']>): ImportChange {
+function buildInventoryChange({ id, facts }: ReturnType<Shape['minion']>): ImportChange {
   return { kind: 'inventory.put', expect: 'absent', record: { master: MASTER, id, facts: fromPlain(facts) } };
 }
 
 /** Bypasses the store on MongoDB, where it would send four requests for each inventory. */
-async function insertInventories(place: string, shape: Shape): Promise<void> {
-  await using client = new MongoClient(place);
-  const received = { receivedBy: 'bench', receivedAtMs: Date.now(), accepted: true, tick: 1 };
+async function insertInventories(mongoUrl: string, shape: Shape): Promise<void> {
+  await using client = new MongoClient(mongoUrl);
+  const metadata = { receivedBy: 'bench', receivedAtMs: Date.now(), accepted: true, tick: 1 };
   const documents = range(shape.minions)
     .map(shape.minion)
     .map(({ id, facts }) =>
-      toDocument('inventories', { master: MASTER, id, facts: JSON.stringify(facts), ...received }),
+      toDocument('inventories', { master: MASTER, id, facts: JSON.stringify(facts), ...metadata }),
     );
   await client
     .db()
@@ -164,14 +175,16 @@ async function insertInventories(place: string, shape: Shape): Promise<void> {
 }
 
 /** Writes the changes for each number below `count`, the way that an import does. */
-async function writeEach(store: EstateStore, count: number, changesOf: (n: number) => ImportChange[]) {
-  for (let at = 0; at < count; at += WRITTEN_AT_ONCE) {
+async function writeEach(store: EstateStore, count: number, buildChanges: (index: number) => ImportChange[]) {
+  for (let offset = 0; offset < count; offset += WRITE_BATCH_SIZE) {
     const id = randomUUID();
-    const changes = range(Math.min(WRITTEN_AT_ONCE, count - at)).flatMap((n) => changesOf(at + n));
+    const changes = range(Math.min(WRITE_BATCH_SIZE, count - offset)).flatMap((index) =>
+      buildChanges(offset + index),
+    );
     // MongoDB writes minions in bulk if nothing else is staged with them.
-    for (const some of Map.groupBy(changes, ({ kind }) => kind).values())
-      for (let from = 0; from < some.length; from += LIMITS.importStageRows)
-        await store.stageImport(id, some.slice(from, from + LIMITS.importStageRows));
+    for (const group of Map.groupBy(changes, ({ kind }) => kind).values())
+      for (let from = 0; from < group.length; from += LIMITS.importStageRows)
+        await store.stageImport(id, group.slice(from, from + LIMITS.importStageRows));
     await store.applyImport(id, { by: 'bench', atMs: Date.now(), events: [], changes: changes.length });
   }
 }

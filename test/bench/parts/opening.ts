@@ -30,9 +30,9 @@ export async function prepareOpening(
     return { context: contexts[i] as (typeof contexts)[number], enc: encodeTree(zEnc, item.result) as Value };
   });
   const bus = await connectAs(stack, 'pillar-merger');
-  const fromBundles = createBundleOpener(bus, BUNDLE_BYTES);
-  const records = items.map(({ context: { tgt_type, tgt_id, ...place }, enc }) => ({
-    ...place,
+  const decryptFromBundles = createBundleOpener(bus, BUNDLE_BYTES);
+  const records = items.map(({ context: { tgt_type, tgt_id, ...fields }, enc }) => ({
+    ...fields,
     tgtType: tgt_type,
     tgtId: tgt_id,
     value: enc,
@@ -41,14 +41,14 @@ export async function prepareOpening(
   return {
     bus,
     async openBundled() {
-      const opened = await fromBundles(records, merge, startCall(10_000));
-      if (opened?.get(records[size - 1] as PillarRecord) !== SECRET)
+      const plaintexts = await decryptFromBundles(records, merge, startCall(10_000));
+      if (plaintexts?.get(records[size - 1] as PillarRecord) !== SECRET)
         throw new Error('could not decrypt a bundle');
     },
     async open() {
       const message = { token, master, minion_id: BENCH_MINION, items };
-      const answer = await bus.request(kmsOpenForMerger, message, startCall(10_000));
-      for (const item of answer.items)
+      const reply = await bus.request(kmsOpenForMerger, message, startCall(10_000));
+      for (const item of reply.items)
         if (!item.ok) throw new Error(`could not decrypt an item: ${item.error.code}`);
     },
   };

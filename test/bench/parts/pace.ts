@@ -7,17 +7,17 @@ import { type Load, summarize } from '../measure.ts';
  */
 export async function pace(
   { perSecond, ms }: { perSecond: number; ms: number },
-  work: (turn: number) => Promise<unknown>,
+  work: (index: number) => Promise<unknown>,
 ): Promise<Load & { failures: unknown[] }> {
   const times: number[] = [];
   const failures: unknown[] = [];
   const calls: Promise<unknown>[] = [];
   const startedMs = performance.now();
-  for (let turn = 0; turn < (perSecond * ms) / 1000; turn++) {
-    const dueMs = startedMs + (turn * 1000) / perSecond;
+  for (let index = 0; index < (perSecond * ms) / 1000; index++) {
+    const dueMs = startedMs + (index * 1000) / perSecond;
     while (performance.now() < dueMs) await delay(Math.max(1, dueMs - performance.now()));
     calls.push(
-      work(turn).then(
+      work(index).then(
         () => times.push(performance.now() - dueMs),
         (error: unknown) => failures.push(error),
       ),

@@ -31,7 +31,12 @@ export type Peers = AsyncDisposable & {
 };
 
 type Pillars = Readonly<Record<string, unknown>>;
-type Setup = (owned: AsyncDisposableStack, dir: string, minion: string, pillars: Pillars) => Promise<Peer>;
+type Setup = (
+  resources: AsyncDisposableStack,
+  dir: string,
+  minion: string,
+  pillars: Pillars,
+) => Promise<Peer>;
 
 /**
  * Sets up Salt's external pillars with the same data in each: files, a command, Redis, MongoDB and Vault. With GPG,
@@ -45,7 +50,7 @@ export async function startPeers(
   python: string,
   report: (text: string) => void,
 ): Promise<Peers> {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const setups: Readonly<Record<string, Setup>> = {
     stack: setUpStack,
     cmd_json: setUpCommand,
@@ -58,13 +63,13 @@ export async function startPeers(
   const missing: string[] = [];
   for (const [name, setUp] of Object.entries(setups)) {
     try {
-      peers[name] = await setUp(owned, dir, minion, pillars);
+      peers[name] = await setUp(resources, dir, minion, pillars);
     } catch (error) {
       missing.push(`${name}: ${(error as Error).message.split('\n')[0]}`);
       report(`skipping ${missing.at(-1)}`);
     }
   }
-  return { peers, missing, [Symbol.asyncDispose]: () => owned.disposeAsync() };
+  return { peers, missing, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 const setUpStack: Setup = async (_, dir, __, pillars) => ({
@@ -78,8 +83,8 @@ const setUpCommand: Setup = async (_, dir, __, pillars) => {
   return { entries: [{ cmd_json: `cat ${file}` }], is: 'cmd_json: a program, nothing decrypted' };
 };
 
-const setUpRedis: Setup = async (owned, _, minion, pillars) => {
-  const server = owned.use(await redisForTests());
+const setUpRedis: Setup = async (resources, _, minion, pillars) => {
+  const server = resources.use(await redisForTests());
   const { host, port, adminUser: username, adminPassword: password } = server;
   const redis = new Redis({ host, port, username, password });
   // The module does not support user names, so it connects as the default user.
@@ -94,7 +99,7 @@ const setUpRedis: Setup = async (owned, _, minion, pillars) => {
 };
 
 async function setUpMongo(
-  owned: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   dir: string,
   minion: string,
   pillars: Pillars,
@@ -109,7 +114,7 @@ async function setUpMongo(
   const { stdout } = await run(python, ['-c', unpack, source], { maxBuffer: 2 ** 20 });
   await mkdir(path.join(dir, 'extmods', 'pillar'), { recursive: true });
   await writeFile(path.join(dir, 'extmods', 'pillar', 'mongo.py'), stdout);
-  const mongo = owned.use(await startReplicaSet({ members: 1 }));
+  const mongo = resources.use(await startReplicaSet({ members: 1 }));
   const client = await MongoClient.connect(mongo.url);
   const database = nameDatabase();
   await client
@@ -125,9 +130,9 @@ async function setUpMongo(
   };
 }
 
-const setUpGpg: Setup = async (owned, dir, _, pillars) => {
+const setUpGpg: Setup = async (resources, dir, _, pillars) => {
   const home = path.join(dir, 'gpg');
-  const secret = await owned.use(await createGpgKey(home)).encrypt('secret number 1');
+  const secret = await resources.use(await createGpgKey(home)).encrypt('secret number 1');
   const sealed = Object.entries(pillars).map(([name, value], i) => [name, i < SECRETS ? secret : value]);
   return {
     entries: [
@@ -139,14 +144,14 @@ const setUpGpg: Setup = async (owned, dir, _, pillars) => {
   };
 };
 
-const setUpVault: Setup = async (owned, dir, _, pillars) => {
+const setUpVault: Setup = async (resources, dir, _, pillars) => {
   // The module signs its requests with the master's key, and verifies the signature itself.
   await mkdir(path.join(dir, 'pki'), { recursive: true });
   await mkdir(path.join(dir, 'cache', 'proc'), { recursive: true });
   const [pem, pub] = [path.join(dir, 'pki', 'master.pem'), path.join(dir, 'pki', 'master.pub')];
   await run('openssl', ['genrsa', '-out', pem, '2048']);
   await run('openssl', ['rsa', '-in', pem, '-pubout', '-out', pub]);
-  const bao = owned.use(await startOpenBao());
+  const bao = resources.use(await startOpenBao());
   await bao.call('secret/data/salt', { data: pillars });
   // The master issues each minion a token with this policy, and caches it.
   await bao.call('sys/policies/acl/bench', { policy: 'path "secret/*" { capabilities = ["read"] }' });
@@ -169,10 +174,12 @@ const setUpVault: Setup = async (owned, dir, _, pillars) => {
 async function writeStack(dir: string, pillars: Pillars): Promise<string> {
   await mkdir(dir);
   const scopes = ['root', 'site', 'rack', 'role', 'minion'];
-  const each = Math.ceil(Object.keys(pillars).length / scopes.length);
-  for (const [s, scope] of scopes.entries()) {
-    const own = Object.fromEntries(Object.entries(pillars).slice(s * each, (s + 1) * each));
-    await writeFile(path.join(dir, `${scope}.yml`), JSON.stringify(own));
+  const pillarsPerScope = Math.ceil(Object.keys(pillars).length / scopes.length);
+  for (const [index, scope] of scopes.entries()) {
+    const scopePillars = Object.fromEntries(
+      Object.entries(pillars).slice(index * pillarsPerScope, (index + 1) * pillarsPerScope),
+    );
+    await writeFile(path.join(dir, `${scope}.yml`), JSON.stringify(scopePillars));
   }
   const file = path.join(dir, 'stack.cfg');
   await writeFile(file, scopes.map((scope) => `${scope}.yml\n`).join(''));

@@ -63,7 +63,7 @@ firewall:
 {% endfor %}
 `;
 
-const ROLE = (role: string) => `{% import_yaml 'data/${role}.yaml' as data %}
+const renderRoleSls = (role: string) => `{% import_yaml 'data/${role}.yaml' as data %}
 ${role}:
   server_name: ${role}.{{ grains.get('site', 'north') }}.example.org
   services:
@@ -80,11 +80,11 @@ firewall:
 
 /** Returns grains by minion ID, covering every role, site and operating system. */
 export function minionsOfTree(count: number): Record<string, object> {
-  const minions = Array.from({ length: count }, (_, n) => {
-    const turn = Math.floor(n / ROLES.length);
-    const [role, site] = [ROLES[n % ROLES.length], SITES[turn % SITES.length]];
-    const id = `${role}-${n}.${site}.example.org`;
-    const family = FAMILIES[(n + turn) % FAMILIES.length];
+  const minions = Array.from({ length: count }, (_, i) => {
+    const cycle = Math.floor(i / ROLES.length);
+    const [role, site] = [ROLES[i % ROLES.length], SITES[cycle % SITES.length]];
+    const id = `${role}-${i}.${site}.example.org`;
+    const family = FAMILIES[(i + cycle) % FAMILIES.length];
     return [id, { id, fqdn: id, roles: [role], site, os_family: family, saltversion: '3008' }];
   });
   return Object.fromEntries(minions);
@@ -98,12 +98,12 @@ export async function writePillarTree(dir: string, seed: number, gpg: GpgKey): P
     'users.sls': USERS,
     'packages.sls': PACKAGES,
     'network.sls': NETWORK,
-    ...dataFiles(random),
-    'credentials.sls': await secretsFile(random, gpg, 'credentials', SECRETS.common),
+    ...buildDataFiles(random),
+    'credentials.sls': await buildSecretsFile(random, gpg, 'credentials', SECRETS.common),
   };
   for (const role of ROLES) {
-    files[`roles/${role}.sls`] = ROLE(role);
-    files[`roles/${role}_secrets.sls`] = await secretsFile(random, gpg, role, SECRETS.role);
+    files[`roles/${role}.sls`] = renderRoleSls(role);
+    files[`roles/${role}_secrets.sls`] = await buildSecretsFile(random, gpg, role, SECRETS.role);
   }
   for (const [name, text] of Object.entries(files)) {
     await mkdir(path.dirname(path.join(dir, name)), { recursive: true });
@@ -111,16 +111,16 @@ export async function writePillarTree(dir: string, seed: number, gpg: GpgKey): P
   }
 }
 
-function dataFiles(random: Random): Record<string, string> {
-  const word = () => textOf(random, LETTERS, 6 + random.below(6));
-  const named = (count: number, make: () => unknown) =>
-    Object.fromEntries(Array.from({ length: count }, () => [word(), make()]));
-  const each = (keys: readonly string[], make: () => unknown) =>
-    Object.fromEntries(keys.map((key) => [key, make()]));
+function buildDataFiles(random: Random): Record<string, string> {
+  const word = () => generateString(random, LETTERS, 6 + random.below(6));
+  const withRandomKeys = (count: number, createValue: () => unknown) =>
+    Object.fromEntries(Array.from({ length: count }, () => [word(), createValue()]));
+  const withKeys = (keys: readonly string[], createValue: () => unknown) =>
+    Object.fromEntries(keys.map((key) => [key, createValue()]));
   const person = () => ({
     fullname: `${word()} ${word()}`,
     groups: ['users', ...random.some(GROUPS, 3)],
-    key: `ssh-rsa AAAAB3NzaC1yc2E${textOf(random, BASE64, 357)}`,
+    key: `ssh-rsa AAAAB3NzaC1yc2E${generateString(random, BASE64, 357)}`,
   });
   const version = () => `${random.below(9)}.${random.below(30)}.${random.below(20)}-${random.below(5)}`;
   const network = () => `10.${random.below(256)}.${random.below(256)}.0/24`;
@@ -132,27 +132,27 @@ function dataFiles(random: Random): Record<string, string> {
   });
   const setting = () => random.pick([random.below(65_536), random.chance(0.5), word(), `/srv/${word()}`]);
   const files = {
-    'data/people.yaml': named(COUNTS.users, person),
-    'data/packages.yaml': each(FAMILIES, () => named(COUNTS.packages, version)),
-    'data/networks.yaml': each(SITES, () => named(COUNTS.networks, network)),
-    'monitoring.sls': { monitoring: { checks: named(COUNTS.checks, check) } },
-    ...each(
+    'data/people.yaml': withRandomKeys(COUNTS.users, person),
+    'data/packages.yaml': withKeys(FAMILIES, () => withRandomKeys(COUNTS.packages, version)),
+    'data/networks.yaml': withKeys(SITES, () => withRandomKeys(COUNTS.networks, network)),
+    'monitoring.sls': { monitoring: { checks: withRandomKeys(COUNTS.checks, check) } },
+    ...withKeys(
       ROLES.map((role) => `data/${role}.yaml`),
-      () => named(COUNTS.services, () => named(COUNTS.settings, setting)),
+      () => withRandomKeys(COUNTS.services, () => withRandomKeys(COUNTS.settings, setting)),
     ),
   };
   return Object.fromEntries(Object.entries(files).map(([name, data]) => [name, stringify(data)]));
 }
 
-async function secretsFile(random: Random, gpg: GpgKey, name: string, count: number): Promise<string> {
+async function buildSecretsFile(random: Random, gpg: GpgKey, name: string, count: number): Promise<string> {
   const accounts: Record<string, object> = {};
-  for (let n = 0; n < count; n++) {
-    const user = textOf(random, LETTERS, 8);
-    accounts[user] = { user, password: await gpg.encrypt(textOf(random, BASE64, 32)) };
+  for (let i = 0; i < count; i++) {
+    const user = generateString(random, LETTERS, 8);
+    accounts[user] = { user, password: await gpg.encrypt(generateString(random, BASE64, 32)) };
   }
   return `#!yaml|gpg\n${stringify({ [name]: { accounts } }, { blockQuote: 'literal' })}`;
 }
 
-function textOf(random: Random, characters: readonly string[], length: number): string {
+function generateString(random: Random, characters: readonly string[], length: number): string {
   return Array.from({ length }, () => random.pick(characters)).join('');
 }

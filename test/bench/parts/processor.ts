@@ -15,33 +15,33 @@ export function childrenUs(): number {
   return readTimes('self', 13);
 }
 
-function readTimes(pid: number | 'self', at: number): number {
+function readTimes(pid: number | 'self', fieldIndex: number): number {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8')
     .replace(/^.*\) /su, '')
     .split(' ');
-  return (Number(fields[at]) + Number(fields[at + 1])) * TICK_US;
+  return (Number(fields[fieldIndex]) + Number(fields[fieldIndex + 1])) * TICK_US;
 }
 
 /** Waits for leftover work, such as writing audit records, so that it is not charged to the next trial. */
-async function untilIdle(pids: readonly number[]): Promise<void> {
-  const used = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
-  for (let tries = 0, last = 0; tries < 50 && used() - last > 2 * TICK_US; tries++) {
-    last = used();
+async function waitUntilIdle(pids: readonly number[]): Promise<void> {
+  const readCpuUs = () => pids.reduce((sum, pid) => sum + processorUs(pid), 0);
+  for (let tries = 0, last = 0; tries < 50 && readCpuUs() - last > 2 * TICK_US; tries++) {
+    last = readCpuUs();
     await setTimeout(100);
   }
 }
 
 /** Runs a load, and adds the CPU microseconds per call of each named process to its result. `all` is their total. */
-export async function withProcessorTime<Name extends string, Found extends Pick<Load, 'perSecond'>>(
+export async function withProcessorTime<Name extends string, Result extends Pick<Load, 'perSecond'>>(
   pids: Readonly<Record<Name, number>>,
-  run: () => Promise<Found>,
-): Promise<Found & Record<Name | 'all', number>> {
+  run: () => Promise<Result>,
+): Promise<Result & Record<Name | 'all', number>> {
   const before = Object.entries<number>(pids).map(([name, pid]) => ({ name, pid, us: processorUs(pid) }));
   const startedMs = performance.now();
   const load = await run();
   const calls = (load.perSecond * (performance.now() - startedMs)) / 1000;
-  await untilIdle(Object.values<number>(pids));
-  const each = before.map(({ name, pid, us }) => [name, (processorUs(pid) - us) / calls] as const);
-  const all = each.reduce((sum, [, us]) => sum + us, 0);
-  return { ...load, ...Object.fromEntries(each), all } as Found & Record<Name | 'all', number>;
+  await waitUntilIdle(Object.values<number>(pids));
+  const usPerProcess = before.map(({ name, pid, us }) => [name, (processorUs(pid) - us) / calls] as const);
+  const all = usPerProcess.reduce((sum, [, us]) => sum + us, 0);
+  return { ...load, ...Object.fromEntries(usPerProcess), all } as Result & Record<Name | 'all', number>;
 }

@@ -48,7 +48,7 @@ export type SaltMasterOptions = {
 export async function setUpSaltMaster(
   { api, redis, secrets }: Stack,
   { master, redisUser, redisPassword, token }: MasterCredentials,
-  { dir, minions, grains, config: more }: SaltMasterOptions,
+  { dir, minions, grains, config: extraConfig }: SaltMasterOptions,
 ): Promise<SaltMaster> {
   const file = (name: string) => path.join(dir, name);
   await cp(path.join(root, 'infra/salt/colonnade_salt'), file('modules'), { recursive: true });
@@ -73,7 +73,7 @@ export async function setUpSaltMaster(
       inventory_token_file: file('admin'),
       inventory_grains: grains,
     },
-    ...more,
+    ...extraConfig,
   };
   await writeFile(file('master'), JSON.stringify(config));
   await writeFile(file('minions.json'), JSON.stringify(minions));

@@ -27,24 +27,24 @@ export async function startSaltWorkers(
   { master, redisUser, redisPassword, token }: MasterCredentials,
   workers: number,
 ): Promise<SaltWorkers> {
-  const ofSalt = await readRequirements(path.join(root, 'test/salt/requirements-3008.txt'));
-  const cryptography = ofSalt.filter((line) => line.startsWith('cryptography=='));
+  const saltRequirements = await readRequirements(path.join(root, 'test/salt/requirements-3008.txt'));
+  const cryptography = saltRequirements.filter((line) => line.startsWith('cryptography=='));
   const python = await ensureVenv('cryptography', ['redis==8.1.0', ...cryptography]);
   const child = spawn(python, [path.join(import.meta.dirname, 'ask_bridge.py')], {
     env: { ...process.env, PYTHONPATH: path.join(root, 'infra/salt'), PYTHONDONTWRITEBYTECODE: '1' },
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const closed = once(child, 'close');
-  const answers = createInterface(child.stdout)[Symbol.asyncIterator]();
+  const outputLines = createInterface(child.stdout)[Symbol.asyncIterator]();
   const plain = { master, port: redis.port, username: redisUser, password: redisPassword, token };
   const forms = { plain, sealed: { ...plain, bridge_key: secrets.bridgeKey?.publicKey } };
-  const send = (order: object) => child.stdin.write(`${JSON.stringify(order)}\n`);
+  const send = (command: object) => child.stdin.write(`${JSON.stringify(command)}\n`);
   send({ workers, minion: BENCH_MINION, forms });
   return {
     async ask(form, ms) {
       const startedMs = performance.now();
       send({ form, ms });
-      const { value, done } = await answers.next();
+      const { value, done } = await outputLines.next();
       if (done) throw new Error('the Python workers exited');
       const { calls, processorUs } = JSON.parse(value) as { calls: number; processorUs: number };
       return { perSecond: (1000 * calls) / (performance.now() - startedMs), workersUs: processorUs / calls };

@@ -5,28 +5,28 @@ type Env = Readonly<Record<string, string>>;
 
 /** Returns a function that starts another instance with the settings of `first`. Works on Linux only. */
 export async function prepareSiblings(
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   first: ServiceProcess,
-): Promise<(changes: Env) => Promise<ServiceProcess>> {
+): Promise<(envOverrides: Env) => Promise<ServiceProcess>> {
   const { name, pid } = first;
   const variables = (await readFile(`/proc/${pid}/environ`, 'utf8')).split('\0').filter(Boolean);
   const inherited = Object.fromEntries(variables.map((variable) => variable.split(/=(.*)/su)));
   const portVariable = name === 'pillar-api' ? 'HTTP_PORT' : 'OPS_PORT';
-  let started = 0;
-  return async (changes) => {
-    const env = { ...inherited, ...changes, [portVariable]: '0' };
-    return owner.use(
-      await startService({ name, portVariable, logFile: `${first.logFile}.${++started}`, env }),
+  let startedCount = 0;
+  return async (envOverrides) => {
+    const env = { ...inherited, ...envOverrides, [portVariable]: '0' };
+    return resources.use(
+      await startService({ name, portVariable, logFile: `${first.logFile}.${++startedCount}`, env }),
     );
   };
 }
 
 export async function startSiblings(
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   first: ServiceProcess,
   count: number,
-  changes: Env = {},
+  envOverrides: Env = {},
 ): Promise<ServiceProcess[]> {
-  const start = await prepareSiblings(owner, first);
-  return await Array.fromAsync({ length: count }, () => start(changes));
+  const start = await prepareSiblings(resources, first);
+  return await Array.fromAsync({ length: count }, () => start(envOverrides));
 }

@@ -20,9 +20,9 @@ type Runners = { instances: ServiceProcess[]; ask(subject: number): Promise<void
 
 /** Measures a hook that does nothing, so that the cost is that of starting and recording it. */
 export async function measureBusyHooks(options: BenchOptions): Promise<Row[]> {
-  await using owned = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   return await measureSubject(options, {
-    ...(await startRunners(owned, 4, ':')),
+    ...(await startRunners(resources, 4, ':')),
     what: 'event hooks',
     callersEach: 8,
   });
@@ -30,12 +30,15 @@ export async function measureBusyHooks(options: BenchOptions): Promise<Row[]> {
 
 /** Measures a hook that waits, as one that calls another system does. It needs no quota. */
 export async function measureWaitingHooks({ repeats, trialMs }: BenchOptions): Promise<Row[]> {
-  await using owned = new AsyncDisposableStack();
-  const [three, one] = [await startRunners(owned, 3, 'sleep 0.2'), await startRunners(owned, 1, 'sleep 0.2')];
+  await using resources = new AsyncDisposableStack();
+  const [threeRunners, singleRunner] = [
+    await startRunners(resources, 3, 'sleep 0.2'),
+    await startRunners(resources, 1, 'sleep 0.2'),
+  ];
   const load = { concurrency: SUBJECTS, ms: trialMs };
   const { ours, floor } = await interleave(repeats, {
-    ours: () => drive(load, three.ask),
-    floor: () => drive(load, one.ask),
+    ours: () => drive(load, threeRunners.ask),
+    floor: () => drive(load, singleRunner.ask),
   });
   const row = { what: 'event hooks of 200 ms, 3 runners', unit: '/s', better: 'higher' } as const;
   return [
@@ -47,32 +50,36 @@ export async function measureWaitingHooks({ repeats, trialMs }: BenchOptions): P
 }
 
 /** The hook runs `command`, and then reports its event through a named pipe. The first runner leads. */
-async function startRunners(owner: AsyncDisposableStack, count: number, command: string): Promise<Runners> {
-  const { stack } = owner.use(await startEventStack(NO_RATE_LIMIT));
+async function startRunners(
+  resources: AsyncDisposableStack,
+  count: number,
+  command: string,
+): Promise<Runners> {
+  const { stack } = resources.use(await startEventStack(NO_RATE_LIMIT));
   const arrivals = watchArrivals();
   const pipe = path.join(stack.dir, 'finished');
   execFileSync('mkfifo', [pipe]);
-  const input = owner.adopt(new Socket({ fd: openSync(pipe, 'r+') }), (socket) => void socket.destroy());
+  const input = resources.adopt(new Socket({ fd: openSync(pipe, 'r+') }), (socket) => void socket.destroy());
   createInterface({ input }).on('line', arrivals.note);
   const script = `#!/bin/sh\n${command}\necho "$COLONNADE_EVENT_ID" > '${pipe}'\n`;
   await writeFile(path.join(stack.hooksDir, 'external-event', '10-report'), script, { mode: 0o755 });
   const type = 'order.placed';
   const shop = await outsideOf(stack).register('shop', { types: [{ type }] });
   return {
-    instances: await replaceRunner(owner, stack, count),
+    instances: await replaceRunner(resources, stack, count),
     ask: (subject) => arrivals.roundTrip((id) => post(shop, '/events', { id, type, subject: `/${subject}` })),
   };
 }
 
 /** Replaces the stack's hook-runner with a leader and standbys, each with its own folder, as on several hosts. */
 async function replaceRunner(
-  owner: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
   stack: Stack,
   count: number,
 ): Promise<ServiceProcess[]> {
   await using provisioner = await connectAs(stack, 'provisioner');
   await provisioner.provisionStreams({ maxHookHistoryBytes: 2 ** 28 });
-  const start = await prepareSiblings(owner, stack.hooks);
+  const start = await prepareSiblings(resources, stack.hooks);
   await stack.hooks.kill('SIGTERM');
   return await Array.fromAsync({ length: count }, (_, index) =>
     start({

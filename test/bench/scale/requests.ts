@@ -22,13 +22,13 @@ export async function measureMerges(options: BenchOptions): Promise<Row[]> {
 }
 
 export async function measureKms(options: BenchOptions): Promise<Row[]> {
-  await using owned = new AsyncDisposableStack();
-  const bench = owned.use(await startBenchStack('sqlite'));
+  await using resources = new AsyncDisposableStack();
+  const bench = resources.use(await startBenchStack('sqlite'));
   const { bus, open } = await prepareOpening(bench, SECRETS_PER_BATCH);
-  owned.use(bus);
+  resources.use(bus);
   return await measureSubject(options, {
     what: `crypto-kms, batches of ${SECRETS_PER_BATCH} secrets`,
-    instances: [bench.stack.kms, ...(await startSiblings(owned, bench.stack.kms, 3))],
+    instances: [bench.stack.kms, ...(await startSiblings(resources, bench.stack.kms, 3))],
     callersEach: 32,
     counter: 'colonnade_kms_requests_total',
     ask: open,
@@ -40,9 +40,13 @@ export function measureReads(options: BenchOptions): Promise<Row[]> {
 }
 
 export function measureWrites(options: BenchOptions): Promise<Row[]> {
-  let written = 0;
+  let writeCount = 0;
   return measureApi(options, { what: 'API writes', isSerial: true }, (api) =>
-    writeEstate(api).pillar({ tgt_type: 'collection', collection_id: 'spare' }, `p${written++}`, 'a value'),
+    writeEstate(api).pillar(
+      { tgt_type: 'collection', collection_id: 'spare' },
+      `p${writeCount++}`,
+      'a value',
+    ),
   );
 }
 
@@ -51,12 +55,12 @@ async function measureApi(
   kind: { what: string; isSerial?: boolean },
   call: (api: ApiClient) => Promise<unknown>,
 ): Promise<Row[]> {
-  await using owned = new AsyncDisposableStack();
-  const { stack, api, addMaster } = owned.use(await startBenchStack('sqlite', 1, NO_RATE_LIMIT));
+  await using resources = new AsyncDisposableStack();
+  const { stack, api, addMaster } = resources.use(await startBenchStack('sqlite', 1, NO_RATE_LIMIT));
   await addMaster('m1');
   await fillBenchEstate(api, 'm1');
   await writeEstate(api).collection('spare');
-  const instances = [stack.api, ...(await startSiblings(owned, stack.api, 3))];
+  const instances = [stack.api, ...(await startSiblings(resources, stack.api, 3))];
   const clients = instances.map(({ url }) => createApiClient(url, stack.secrets.adminToken));
   return await measureSubject(options, {
     ...kind,

@@ -5,7 +5,7 @@ import { drive, interleave, type Spread } from '../measure.ts';
 import { type CpuQuota, createCpuQuota } from '../parts/cpu-quota.ts';
 
 /** Small enough that four instances, the other services and the client fit on two cores. */
-const CORES_EACH = 0.1;
+const CORES_PER_INSTANCE = 0.1;
 const GOALS = [
   { count: 2, atLeast: 1.7 },
   { count: 4, atLeast: 3 },
@@ -16,7 +16,7 @@ const MIN_THROTTLED = 0.9;
 const MIN_IDLE = 0.2;
 
 /** Four running instances of a service. `ask` sends a request to one of the first `count` instances. */
-type Subject = {
+type ScalingTarget = {
   what: string;
   instances: readonly ServiceProcess[];
   callersEach: number;
@@ -29,73 +29,88 @@ type Subject = {
   ask(caller: number, count: number): Promise<unknown>;
 };
 
-type Measured = { perSecond: Spread; isValid: boolean; note: string };
+type Measurement = { perSecond: Spread; isValid: boolean; note: string };
 
 /** Measures four instances, then two, then one, stopping the extra ones along the way. */
-export async function measureSubject(options: BenchOptions, subject: Subject): Promise<Row[]> {
-  const { what, instances, callersEach, ask } = subject;
+export async function measureSubject(options: BenchOptions, target: ScalingTarget): Promise<Row[]> {
+  const { what, instances, callersEach, ask } = target;
   const ms = WARM_UP_TRIALS * options.trialMs;
   await drive({ concurrency: 4 * callersEach, ms }, (caller) => ask(caller, 4));
   const measure = async (count: number, cores: number) => {
     for (const surplus of instances.slice(count)) await surplus.kill('SIGTERM');
     // Let the remaining instances take over.
     await drive({ concurrency: count * callersEach, ms: options.trialMs }, (caller) => ask(caller, count));
-    const measured = await measureLimited(options, subject, count, cores);
+    const measurement = await measureWithQuota(options, target, count, cores);
     options.report(
-      `${what}, ${count} × ${cores} cores: ${measured.perSecond.median.toFixed(0)}/s; ${measured.note}`,
+      `${what}, ${count} × ${cores} cores: ${measurement.perSecond.median.toFixed(0)}/s; ${measurement.note}`,
     );
-    return measured;
+    return measurement;
   };
-  const several = { 4: await measure(4, CORES_EACH), 2: await measure(2, CORES_EACH) };
-  const one = await measure(1, CORES_EACH);
-  const larger = await measure(1, 4 * CORES_EACH);
-  const rowOf = (name: string, { perSecond, isValid, note }: Measured) =>
+  const byInstanceCount = {
+    4: await measure(4, CORES_PER_INSTANCE),
+    2: await measure(2, CORES_PER_INSTANCE),
+  };
+  const baseline = await measure(1, CORES_PER_INSTANCE);
+  const largeInstance = await measure(1, 4 * CORES_PER_INSTANCE);
+  const buildRow = (name: string, { perSecond, isValid, note }: Measurement) =>
     ({
       what: `${what}, ${name}`,
       unit: '/s',
       better: 'higher',
       ours: perSecond,
-      floor: one.perSecond,
-      floorIs: `one instance with ${CORES_EACH} cores`,
+      floor: baseline.perSecond,
+      floorIs: `one instance with ${CORES_PER_INSTANCE} cores`,
       note:
-        isValid && one.isValid ? note : `does not count, because the quota was not the only limit: ${note}`,
+        isValid && baseline.isValid
+          ? note
+          : `does not count, because the quota was not the only limit: ${note}`,
     }) as const;
   return [
     ...GOALS.map(({ count, atLeast }) => {
-      const row = rowOf(`${count} instances with ${CORES_EACH} cores each`, several[count]);
-      return several[count].isValid && one.isValid && !subject.isSerial ? against(row, { atLeast }) : row;
+      const row = buildRow(
+        `${count} instances with ${CORES_PER_INSTANCE} cores each`,
+        byInstanceCount[count],
+      );
+      return byInstanceCount[count].isValid && baseline.isValid && !target.isSerial
+        ? against(row, { atLeast })
+        : row;
     }),
-    rowOf(`one instance with ${4 * CORES_EACH} cores`, larger),
+    buildRow(`one instance with ${4 * CORES_PER_INSTANCE} cores`, largeInstance),
   ];
 }
 
-async function measureLimited(
+async function measureWithQuota(
   { repeats, trialMs }: BenchOptions,
-  { instances, callersEach, counter, token, ask }: Subject,
+  { instances, callersEach, counter, token, ask }: ScalingTarget,
   count: number,
   cores: number,
-): Promise<Measured> {
+): Promise<Measurement> {
   const running = instances.slice(0, count);
   const countRequests = () =>
     Promise.all(counter ? running.map(({ url }) => readCounter(url, counter, token)) : []);
   const before = await countRequests();
-  await using limited = new AsyncDisposableStack();
+  await using resources = new AsyncDisposableStack();
   const quotas: CpuQuota[] = [];
-  for (const { pid } of running) quotas.push(limited.use(await createCpuQuota(pid)));
+  for (const { pid } of running) quotas.push(resources.use(await createCpuQuota(pid)));
   for (const quota of quotas) await quota.limitTo(cores);
-  const idleSince = watchIdle();
+  const getIdleFraction = watchIdle();
   // Scale the load with the quota, so that each instance has as many callers as it would on its own.
-  const load = { concurrency: Math.round((callersEach * count * cores) / CORES_EACH), ms: trialMs / 2 };
+  const load = {
+    concurrency: Math.round((callersEach * count * cores) / CORES_PER_INSTANCE),
+    ms: trialMs / 2,
+  };
   const { ours } = await interleave(repeats, { ours: () => drive(load, (caller) => ask(caller, count)) });
-  const idle = idleSince();
-  const throttled = quotas.map((quota) => quota.readPeriods()).map((one) => one.throttled / one.all);
-  await limited.disposeAsync();
+  const idle = getIdleFraction();
+  const throttled = quotas
+    .map((quota) => quota.readPeriods())
+    .map((periods) => periods.throttled / periods.all);
+  await resources.disposeAsync();
   const requests = (await countRequests()).map((total, i) => total - (before[i] ?? 0));
-  const shares = requests.map((own) => percent(own / sum(requests))).join(', ');
+  const shares = requests.map((requestCount) => formatPercent(requestCount / sum(requests))).join(', ');
   return {
     perSecond: ours.perSecond,
     isValid: Math.max(...throttled) >= MIN_THROTTLED && idle >= MIN_IDLE,
-    note: `throttled in ${throttled.map(percent).join(', ')} of periods, machine ${percent(idle)} idle${shares && `, shares of requests ${shares}`}`,
+    note: `throttled in ${throttled.map(formatPercent).join(', ')} of periods, machine ${formatPercent(idle)} idle${shares && `, shares of requests ${shares}`}`,
   };
 }
 
@@ -119,4 +134,4 @@ async function readCounter(url: string, name: string, token?: string): Promise<n
 }
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
-const percent = (share: number): string => `${Math.round(100 * share)}%`;
+const formatPercent = (share: number): string => `${Math.round(100 * share)}%`;

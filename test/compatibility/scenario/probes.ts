@@ -16,7 +16,7 @@ type Health = {
 };
 
 /** The scenario only causes problems with hooks and generations, so any other is expected to pass. */
-export function health(when: string, minions: Record<string, number> = {}): Step {
+export function health(situation: string, minions: Record<string, number> = {}): Step {
   const isSettled = ({ exit, stdout }: Fields) => {
     if (exit !== 0) return false;
     const report: Health = JSON.parse(String(stdout));
@@ -27,7 +27,7 @@ export function health(when: string, minions: Record<string, number> = {}): Step
       Object.entries(minions).every(([state, count]) => (report.minions?.[state] ?? count) === count)
     );
   };
-  return read('health --json', { name: `health --json, ${when}`, isSettled });
+  return read('health --json', { name: `health --json, ${situation}`, isSettled });
 }
 
 export const pipedHealth: Step = read('health', {
@@ -72,8 +72,12 @@ export function http(route: string): Step {
   return {
     name: `GET ${route}`,
     async observe({ get }) {
-      const answer = await get(route);
-      return { status: answer.status, type: answer.headers.get('content-type'), body: await answer.text() };
+      const response = await get(route);
+      return {
+        status: response.status,
+        type: response.headers.get('content-type'),
+        body: await response.text(),
+      };
     },
   };
 }

@@ -29,9 +29,9 @@ ${lines}
 END
 chmod 0755 "$HOOKS/${file}"`;
 
-const generateWith = (what: string, hook: string, exits: readonly number[]) =>
+const generateWithHook = (behavior: string, hook: string, exits: readonly number[]) =>
   script(
-    `generation run, with a hook that ${what}`,
+    `generation run, with a hook that ${behavior}`,
     `${addHook('policy-generation-node-ready/10-check', hook)}\ncolonnade generation run --all --wait --json`,
     { exits },
   );
@@ -94,12 +94,12 @@ colonnade plan . --json`,
 ];
 
 export const MONITORING: readonly Step[] = [
-  generateWith(
+  generateWithHook(
     'checks the names of pillars',
     `jq -e 'keys | all(test("^[a-z_]+$"))' "$RUDDER_POLICIES_DIRECTORY_NEW/pillar.json"`,
     [0, 5],
   ),
-  generateWith('accepts everything', 'true', [0]),
+  generateWithHook('accepts everything', 'true', [0]),
   servedPillar('web-1'),
   script(
     'add a hook that sources a library',
@@ -109,7 +109,7 @@ sleep 3 # pillar-api reuses its survey of the services for this long`,
   ),
   health('with a library among the hooks', { current: 1, rejected: 0 }),
   script('remove the library', 'cd "$HOOKS/pillar-changed"; rm common.sh 20-notify; sleep 3'),
-  generateWith('rejects a minion', '[ "$RUDDER_NODE_ID" != db-1 ]', [5]),
+  generateWithHook('rejects a minion', '[ "$RUDDER_NODE_ID" != db-1 ]', [5]),
   health('with a rejected minion', { current: 1, rejected: 1 }),
   ...SERVICES.map(metrics),
   events,

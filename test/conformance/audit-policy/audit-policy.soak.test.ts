@@ -15,7 +15,7 @@ const POLICIES = 6000;
 const REQUESTS = 8;
 
 type Case = { policy: string; requests: readonly AuditAttributes[] };
-type Answer = {
+type OracleResult = {
   error?: string;
   /** The fields that the error refers to, if Kubernetes names them. */
   places: readonly string[];
@@ -28,7 +28,7 @@ const skip = skipWithoutGo();
 const oracle = skip ? '' : await buildGo(import.meta.dirname);
 
 describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, () => {
-  function ask(cases: readonly Case[]): Answer[] {
+  function queryOracle(cases: readonly Case[]): OracleResult[] {
     const input = cases.map(toLine).join('\n');
     const { stdout, stderr, status } = spawnSync(oracle, { input, maxBuffer: 2 ** 28 });
     assert.equal(status, 0, stderr?.toString());
@@ -36,7 +36,7 @@ describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, (
       .toString()
       .trim()
       .split('\n')
-      .map((line) => JSON.parse(line) as Answer);
+      .map((line) => JSON.parse(line) as OracleResult);
   }
 
   test(`${POLICIES} policies with ${REQUESTS} requests each: no difference`, () => {
@@ -45,33 +45,37 @@ describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, (
       policy: generatePolicy(random),
       requests: Array.from({ length: REQUESTS }, () => generateRequest(random)),
     }));
-    const theirs = ask(cases);
-    assert.equal(theirs.length, cases.length);
-    for (const [index, one] of cases.entries()) assertSame(one, theirs[index] as Answer);
+    const oracleResults = queryOracle(cases);
+    assert.equal(oracleResults.length, cases.length);
+    for (const [index, testCase] of cases.entries())
+      assertSame(testCase, oracleResults[index] as OracleResult);
     // The comparison is meaningful only if every kind of outcome occurs.
-    const accepted = theirs.filter((answer) => answer.error === undefined);
-    const warned = accepted.filter(({ warnings }) => warnings.length > 0).length;
-    const located = theirs.filter(({ places }) => places.length > 0).length;
+    const accepted = oracleResults.filter((result) => result.error === undefined);
+    const warnedCount = accepted.filter(({ warnings }) => warnings.length > 0).length;
+    const locatedCount = oracleResults.filter(({ places }) => places.length > 0).length;
     assert.ok(accepted.length * REQUESTS >= 20_000, `${accepted.length} accepted`);
-    assert.ok(theirs.length - accepted.length > 500 && warned > 50 && located > 100, `${warned}, ${located}`);
+    assert.ok(
+      oracleResults.length - accepted.length > 500 && warnedCount > 50 && locatedCount > 100,
+      `${warnedCount}, ${locatedCount}`,
+    );
     const levels = new Set(accepted.flatMap(({ results }) => results.map(({ level }) => level)));
     assert.equal(levels.size, 4);
   });
 
   test('a typical cloud provider policy, with every request that can be built from its terms: no difference', async () => {
     const policy = await readFile(path.join(import.meta.dirname, 'cloud-policy.yaml'), 'utf8');
-    const requests = requestsAbout(policy);
+    const requests = buildRequestsForPolicy(policy);
     assert.ok(requests.length > 5000, `${requests.length} requests`);
-    const [theirs] = ask([{ policy, requests }]);
-    assertSame({ policy, requests }, theirs as Answer);
-    assert.equal(new Set(theirs?.results.map(({ level }) => level)).size, 4);
+    const [expected] = queryOracle([{ policy, requests }]);
+    assertSame({ policy, requests }, expected as OracleResult);
+    assert.equal(new Set(expected?.results.map(({ level }) => level)).size, 4);
   });
 
   test('v1beta1 is read as v1 with a warning, although Kubernetes rejects it', () => {
     const random = createRandom(seed);
     const requests = Array.from({ length: 20 }, () => generateRequest(random));
     const old = 'apiVersion: audit.k8s.io/v1beta1\nkind: Policy\nrules:\n- level: Metadata\n';
-    const [refused, current] = ask([
+    const [refused, current] = queryOracle([
       { policy: old, requests },
       { policy: old.replace('beta1', ''), requests },
     ]);
@@ -87,21 +91,21 @@ describe(`policies against Kubernetes' own evaluator, seed ${seed}`, { skip }, (
  * Builds every combination of the users, groups, verbs, resources and namespaces in a policy, plus one unlisted value
  * of each.
  */
-function requestsAbout(text: string): AuditAttributes[] {
+function buildRequestsForPolicy(text: string): AuditAttributes[] {
   const { rules } = loadPolicy(text, { strict: false }).policy;
-  const unique = (words: readonly string[]) => [...new Set([...words, 'other'])];
+  const unique = (values: readonly string[]) => [...new Set([...values, 'other'])];
   const users = unique(rules.flatMap((rule) => rule.users));
   const verbs = unique(rules.flatMap((rule) => rule.verbs));
-  const named = rules.flatMap((rule) => rule.resources);
-  const resources = unique(named.flatMap((one) => one.resources));
-  const apiGroups = unique(named.map((one) => one.group));
+  const groupResources = rules.flatMap((rule) => rule.resources);
+  const resources = unique(groupResources.flatMap((entry) => entry.resources));
+  const apiGroups = unique(groupResources.map((entry) => entry.group));
   const people = [...users.map((name) => ({ name, groups: [] })), { name: 'x', groups: ['system:nodes'] }];
   const objects = people.flatMap((user) =>
     verbs.flatMap((verb) =>
-      resources.flatMap((both) =>
+      resources.flatMap((resourcePath) =>
         ['', 'apps', ...apiGroups.slice(-2)].flatMap((apiGroup) =>
           ['kube-system', 'default'].map((namespace) => {
-            const [resource = '', subresource = ''] = both.split('/');
+            const [resource = '', subresource = ''] = resourcePath.split('/');
             return {
               user,
               verb,
@@ -128,23 +132,23 @@ function toLine({ policy, requests }: Case): string {
   return JSON.stringify({ policy: Buffer.from(policy).toString('base64'), requests: records });
 }
 
-function assertSame({ policy: text, requests }: Case, theirs: Answer): void {
-  const context = `seed ${seed}, policy:\n${text}\nKubernetes: ${theirs.error ?? 'accepts'}\nours: `;
+function assertSame({ policy: text, requests }: Case, expected: OracleResult): void {
+  const context = `seed ${seed}, policy:\n${text}\nKubernetes: ${expected.error ?? 'accepts'}\nours: `;
   try {
     const { policy, warnings } = loadPolicy(text, { strict: false });
-    assert.equal(theirs.error, undefined, `${context}accepts`);
-    assert.deepEqual(warnings, theirs.warnings, context);
-    assert.deepEqual(evaluate(policy, requests), theirs.results, context);
-  } catch (thrown) {
-    if (!(thrown instanceof ColonnadeError)) throw thrown;
-    assert.equal(thrown.code, 'misconfigured');
-    assert.notEqual(theirs.error, undefined, `${context}${thrown.message}`);
+    assert.equal(expected.error, undefined, `${context}accepts`);
+    assert.deepEqual(warnings, expected.warnings, context);
+    assert.deepEqual(evaluate(policy, requests), expected.results, context);
+  } catch (error) {
+    if (!(error instanceof ColonnadeError)) throw error;
+    assert.equal(error.code, 'misconfigured');
+    assert.notEqual(expected.error, undefined, `${context}${error.message}`);
     // Kubernetes does not say which of a rule's resources is at fault.
-    const ours = thrown.message
+    const actualPaths = error.message
       .split('; ')
-      .map((fault) => fault.split(': ')[0]?.replace(/(resources)\[\d+\]\./u, '$1.'));
-    if (theirs.places.length > 0)
-      assert.deepEqual(new Set(ours), new Set(theirs.places), context + thrown.message);
+      .map((problem) => problem.split(': ')[0]?.replace(/(resources)\[\d+\]\./u, '$1.'));
+    if (expected.places.length > 0)
+      assert.deepEqual(new Set(actualPaths), new Set(expected.places), context + error.message);
   }
 }
 

@@ -38,102 +38,121 @@ const NAMES = ['foo', 'Level', 'rule', 'users ', 'metadata', 'namespace', 'RULES
 /** Generates a policy in JSON or YAML. Most are well formed, and many contain an error or two. */
 export function generatePolicy(random: Random): string {
   const yaml = random.chance(0.6);
-  const faults = random.chance(0.5) ? 0 : random.pick([0.005, 0.02, 0.1]);
-  const tree = makePolicy({ random, yaml, faults });
+  const faultRate = random.chance(0.5) ? 0 : random.pick([0.005, 0.02, 0.1]);
+  const tree = generatePolicyTree({ random, yaml, faults: faultRate });
   const text = yaml ? addAnchors(toYaml(tree, random), random) : toJson(tree, random);
   return random.chance(0.04) ? corrupt(text, yaml, random) : text;
 }
 
 type GeneratorContext = { random: Random; yaml: boolean; faults: number };
 
-function makePolicy(making: GeneratorContext): Tree {
-  const { random } = making;
+function generatePolicyTree(context: GeneratorContext): Tree {
+  const { random } = context;
   const entries: [string, Tree][] = [
     [
       'apiVersion',
       {
-        text: faulty(making, 'audit.k8s.io/v1', ['audit.k8s.io/v2', 'v1', '', 'audit.k8s.io', '/', 'a/b/c']),
+        text: pickMaybeInvalid(context, 'audit.k8s.io/v1', [
+          'audit.k8s.io/v2',
+          'v1',
+          '',
+          'audit.k8s.io',
+          '/',
+          'a/b/c',
+        ]),
       },
     ],
-    ['kind', { text: faulty(making, 'Policy', ['policy', 'Event', 'PolicyList', '', 'EventList']) }],
-    ['rules', makeRules(making)],
+    [
+      'kind',
+      { text: pickMaybeInvalid(context, 'Policy', ['policy', 'Event', 'PolicyList', '', 'EventList']) },
+    ],
+    ['rules', generateRules(context)],
   ];
-  if (random.chance(0.3)) entries.push(['omitStages', makeStages(making)]);
-  if (random.chance(0.3)) entries.push(['omitManagedFields', makeFlag(making)]);
-  if (random.chance(0.15)) entries.push(['metadata', makeMetadata(making)]);
-  return disturb(making, entries);
+  if (random.chance(0.3)) entries.push(['omitStages', generateStages(context)]);
+  if (random.chance(0.3)) entries.push(['omitManagedFields', generateFlag(context)]);
+  if (random.chance(0.15)) entries.push(['metadata', generateMetadata(context)]);
+  return injectBadKeys(context, entries);
 }
 
-function makeRules(making: GeneratorContext): Tree {
-  const { random } = making;
-  if (happens(making))
+function generateRules(context: GeneratorContext): Tree {
+  const { random } = context;
+  if (shouldInjectFault(context))
     return random.pick<Tree>([{ list: [] }, { literal: 'null' }, { text: 'all' }, { map: [] }]);
   const count = random.chance(0.1) ? 30 + random.below(70) : 1 + random.below(6);
   return {
-    list: Array.from({ length: count }, () => (happens(making, 0.2) ? wrong(making) : makeRule(making))),
+    list: Array.from({ length: count }, () =>
+      shouldInjectFault(context, 0.2) ? generateBadValue(context) : generateRule(context),
+    ),
   };
 }
 
-function makeRule(making: GeneratorContext): Tree {
-  const { random } = making;
+function generateRule(context: GeneratorContext): Tree {
+  const { random } = context;
   const entries: [string, Tree][] = [
-    ['level', { text: faulty(making, random.pick(patterns.levels), patterns.badLevels) }],
+    ['level', { text: pickMaybeInvalid(context, random.pick(patterns.levels), patterns.badLevels) }],
   ];
-  const add = (probability: number, key: string, make: () => Tree) => {
-    if (random.chance(probability)) entries.push([key, make()]);
+  const add = (probability: number, key: string, generate: () => Tree) => {
+    if (random.chance(probability)) entries.push([key, generate()]);
   };
-  add(0.3, 'users', () => makeTexts(making, words.users));
-  add(0.3, 'userGroups', () => makeTexts(making, words.groups));
-  add(0.4, 'verbs', () => makeTexts(making, words.verbs));
-  add(0.2, 'omitStages', () => makeStages(making));
-  add(0.2, 'omitManagedFields', () => makeFlag(making));
+  add(0.3, 'users', () => generateStrings(context, words.users));
+  add(0.3, 'userGroups', () => generateStrings(context, words.groups));
+  add(0.4, 'verbs', () => generateStrings(context, words.verbs));
+  add(0.2, 'omitStages', () => generateStages(context));
+  add(0.2, 'omitManagedFields', () => generateFlag(context));
   const kind = random.below(3);
-  if (kind === 0 || happens(making)) {
-    const urls = happens(making) ? patterns.badUrls : patterns.urls;
-    entries.push(['nonResourceURLs', makeTexts(making, urls)]);
+  if (kind === 0 || shouldInjectFault(context)) {
+    const urls = shouldInjectFault(context) ? patterns.badUrls : patterns.urls;
+    entries.push(['nonResourceURLs', generateStrings(context, urls)]);
   }
   if (kind === 1) {
-    entries.push(['resources', makeResources(making)]);
-    add(0.4, 'namespaces', () => makeTexts(making, words.namespaces));
+    entries.push(['resources', generateResources(context)]);
+    add(0.4, 'namespaces', () => generateStrings(context, words.namespaces));
   }
-  add(happens(making) ? 0.5 : 0, 'namespaces', () => makeTexts(making, words.namespaces));
-  return disturb(making, shuffle(entries, random));
+  add(shouldInjectFault(context) ? 0.5 : 0, 'namespaces', () => generateStrings(context, words.namespaces));
+  return injectBadKeys(context, shuffle(entries, random));
 }
 
-function makeResources(making: GeneratorContext): Tree {
-  const { random } = making;
+function generateResources(context: GeneratorContext): Tree {
+  const { random } = context;
   const entry = (): Tree => {
     const entries: [string, Tree][] = [];
     if (random.chance(0.9))
-      entries.push(['group', { text: faulty(making, random.pick(words.apiGroups), patterns.badGroups) }]);
-    const resources = makeTexts(making, patterns.resources);
+      entries.push([
+        'group',
+        { text: pickMaybeInvalid(context, random.pick(words.apiGroups), patterns.badGroups) },
+      ]);
+    const resources = generateStrings(context, patterns.resources);
     if (random.chance(0.8)) entries.push(['resources', resources]);
     const isNamed = 'list' in resources && resources.list.length > 0 && entries.at(-1)?.[0] === 'resources';
-    if (random.chance(isNamed ? 0.3 : 0) || happens(making))
-      entries.push(['resourceNames', makeTexts(making, words.names)]);
-    return disturb(making, entries);
+    if (random.chance(isNamed ? 0.3 : 0) || shouldInjectFault(context))
+      entries.push(['resourceNames', generateStrings(context, words.names)]);
+    return injectBadKeys(context, entries);
   };
   return { list: Array.from({ length: random.below(4) }, entry) };
 }
 
-function makeTexts(making: GeneratorContext, list: readonly string[]): Tree {
-  if (happens(making)) return wrong(making);
-  const texts = making.random.some(list, 3).map((text): Tree => (happens(making) ? wrong(making) : { text }));
-  return { list: texts };
+function generateStrings(context: GeneratorContext, list: readonly string[]): Tree {
+  if (shouldInjectFault(context)) return generateBadValue(context);
+  const strings = context.random
+    .some(list, 3)
+    .map((text): Tree => (shouldInjectFault(context) ? generateBadValue(context) : { text }));
+  return { list: strings };
 }
 
-function makeStages(making: GeneratorContext): Tree {
-  return makeTexts(making, happens(making) ? patterns.badStages : patterns.stages);
+function generateStages(context: GeneratorContext): Tree {
+  return generateStrings(context, shouldInjectFault(context) ? patterns.badStages : patterns.stages);
 }
 
-function makeFlag(making: GeneratorContext): Tree {
-  return happens(making) ? wrong(making) : { literal: making.random.pick(['true', 'false']) };
+function generateFlag(context: GeneratorContext): Tree {
+  return shouldInjectFault(context)
+    ? generateBadValue(context)
+    : { literal: context.random.pick(['true', 'false']) };
 }
 
-function makeMetadata(making: GeneratorContext): Tree {
-  const texts: [string, Tree][] = ['a', 'b', 'yes'].map((key) => [
+function generateMetadata(context: GeneratorContext): Tree {
+  const labels: [string, Tree][] = ['a', 'b', 'yes'].map((key) => [
     key,
-    happens(making, 2) ? wrong(making) : { text: key },
+    shouldInjectFault(context, 2) ? generateBadValue(context) : { text: key },
   ]);
   const times = [
     '2024-02-29T12:00:00Z',
@@ -142,23 +161,23 @@ function makeMetadata(making: GeneratorContext): Tree {
     '2024-01-01T00:00:00.5+01:00',
     '2024-01-01',
   ];
-  return disturb(making, [
+  return injectBadKeys(context, [
     ['name', { text: 'audit' }],
-    ['labels', disturb(making, texts)],
+    ['labels', injectBadKeys(context, labels)],
     [
       'generation',
-      happens(making, 3)
-        ? wrong(making)
-        : { literal: making.random.pick(['1', '-5', '9223372036854775807']) },
+      shouldInjectFault(context, 3)
+        ? generateBadValue(context)
+        : { literal: context.random.pick(['1', '-5', '9223372036854775807']) },
     ],
-    ['creationTimestamp', { text: faulty(making, '2024-01-01T00:00:00Z', times) }],
-    ['finalizers', makeTexts(making, words.names)],
+    ['creationTimestamp', { text: pickMaybeInvalid(context, '2024-01-01T00:00:00Z', times) }],
+    ['finalizers', generateStrings(context, words.names)],
     [
       'ownerReferences',
       {
         list: [
-          disturb(making, [
-            ['controller', makeFlag(making)],
+          injectBadKeys(context, [
+            ['controller', generateFlag(context)],
             ['uid', { text: 'u' }],
           ]),
         ],
@@ -168,18 +187,20 @@ function makeMetadata(making: GeneratorContext): Tree {
 }
 
 /** Occasionally adds an unknown, duplicate or misplaced key. */
-function disturb(making: GeneratorContext, entries: [string, Tree][]): Tree {
-  const { random } = making;
+function injectBadKeys(context: GeneratorContext, entries: [string, Tree][]): Tree {
+  const { random } = context;
   const result = [...entries];
   const insert = (entry: [string, Tree]) => result.splice(random.below(result.length + 1), 0, entry);
-  if (happens(making)) insert([random.pick(NAMES), wrong(making)]);
-  if (happens(making) && entries.length > 0) insert([random.pick(entries)[0], wrong(making)]);
-  if (happens(making) && entries.length > 1) insert([random.pick(entries)[0], random.pick(entries)[1]]);
-  if (happens(making) && entries.length > 0) insert(random.pick(entries));
+  if (shouldInjectFault(context)) insert([random.pick(NAMES), generateBadValue(context)]);
+  if (shouldInjectFault(context) && entries.length > 0)
+    insert([random.pick(entries)[0], generateBadValue(context)]);
+  if (shouldInjectFault(context) && entries.length > 1)
+    insert([random.pick(entries)[0], random.pick(entries)[1]]);
+  if (shouldInjectFault(context) && entries.length > 0) insert(random.pick(entries));
   return { map: result };
 }
 
-function wrong({ random, yaml }: GeneratorContext): Tree {
+function generateBadValue({ random, yaml }: GeneratorContext): Tree {
   const literals = yaml ? [...LITERALS, ...YAML_LITERALS, ...YAML_LITERALS, ...YAML_BAD] : LITERALS;
   const inner = { map: [['level', { text: 'None' }]] } as Tree;
   return random.pick<Tree>([
@@ -191,11 +212,15 @@ function wrong({ random, yaml }: GeneratorContext): Tree {
   ]);
 }
 
-function faulty({ random, faults }: GeneratorContext, right: string, bad: readonly string[]): string {
-  return random.chance(faults) ? random.pick(bad) : right;
+function pickMaybeInvalid(
+  { random, faults }: GeneratorContext,
+  valid: string,
+  invalid: readonly string[],
+): string {
+  return random.chance(faults) ? random.pick(invalid) : valid;
 }
 
-function happens({ random, faults }: GeneratorContext, factor = 1): boolean {
+function shouldInjectFault({ random, faults }: GeneratorContext, factor = 1): boolean {
   return random.chance(Math.min(0.5, faults * factor));
 }
 
@@ -210,24 +235,24 @@ function shuffle<T>(list: T[], random: Random): T[] {
 function addAnchors(text: string, random: Random): string {
   if (!random.chance(0.15)) return text;
   const lines = text.split('\n');
-  const rules = lines.flatMap((line, n) => (/^ *- level: /u.test(line) ? [n] : []));
-  const named = rules.slice(0, 1 + random.below(3));
-  for (const n of named) {
-    lines[n] = (lines[n] ?? '').replace(
+  const rules = lines.flatMap((line, index) => (/^ *- level: /u.test(line) ? [index] : []));
+  const anchoredRules = rules.slice(0, 1 + random.below(3));
+  for (const index of anchoredRules) {
+    lines[index] = (lines[index] ?? '').replace(
       /^( *)- level: /u,
-      (_, pad: string) => `${pad}- &r${n}\n${pad}  level: `,
+      (_, pad: string) => `${pad}- &r${index}\n${pad}  level: `,
     );
   }
-  for (const n of rules.slice(named.length)) {
+  for (const index of rules.slice(anchoredRules.length)) {
     if (random.chance(0.5)) continue;
-    const target = random.pick(named);
+    const target = random.pick(anchoredRules);
     const merged = random.pick([
       `*r${target}`,
       `[*r${target}, {verbs: [get]}]`,
       `[{level: None}, *r${target}]`,
       '{users: []}',
     ]);
-    lines[n] = (lines[n] ?? '').replace(/^( *)- /u, (_, pad: string) =>
+    lines[index] = (lines[index] ?? '').replace(/^( *)- /u, (_, pad: string) =>
       random.pick([
         `${pad}- *r${target}\n${pad}- `,
         `${pad}- <<: ${merged}\n${pad}  `,
@@ -243,15 +268,15 @@ function addAnchors(text: string, random: Random): string {
  * because parsers disagree about badly broken YAML.
  */
 function corrupt(text: string, yaml: boolean, random: Random): string {
-  const at = random.below(text.length);
+  const offset = random.below(text.length);
   const kind = random.below(yaml ? 2 : 3);
-  if (kind === 0) return text.slice(0, at);
+  if (kind === 0) return text.slice(0, offset);
   if (kind === 1)
     return text
       .split('\n')
       .toSpliced(random.below(text.split('\n').length), 1)
       .join('\n');
-  return `${text.slice(0, at)}${random.pick(['{', ']', '"', ',', '\0', 'ä'])}${text.slice(at)}`;
+  return `${text.slice(0, offset)}${random.pick(['{', ']', '"', ',', '\0', 'ä'])}${text.slice(offset)}`;
 }
 
 export function generateRequest(random: Random): AuditAttributes {
@@ -259,16 +284,16 @@ export function generateRequest(random: Random): AuditAttributes {
   const user = random.chance(0.05)
     ? undefined
     : { name: random.pick(words.users), groups: random.some(words.groups, 3) };
-  const of = (list: readonly string[]) => (isResource ? random.pick(list) : '');
+  const pickIfResource = (list: readonly string[]) => (isResource ? random.pick(list) : '');
   return {
     user,
     verb: random.pick(words.verbs),
     isResource,
-    apiGroup: of(words.apiGroups),
-    resource: of(words.resources),
-    subresource: of(words.subresources),
-    namespace: of(words.namespaces),
-    name: of(words.names),
+    apiGroup: pickIfResource(words.apiGroups),
+    resource: pickIfResource(words.resources),
+    subresource: pickIfResource(words.subresources),
+    namespace: pickIfResource(words.namespaces),
+    name: pickIfResource(words.names),
     path: random.pick(words.paths),
   };
 }

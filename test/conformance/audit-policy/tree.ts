@@ -25,12 +25,14 @@ export function toJson(tree: Tree, random: Random): string {
 function writeText(text: string, random: Random): string {
   const json = JSON.stringify(text);
   if (!random.chance(0.1)) return json;
-  return json.replace(/[a-z/]/u, (c) => (c === '/' ? '\\/' : `\\u00${c.charCodeAt(0).toString(16)}`));
+  return json.replace(/[a-z/]/u, (char) =>
+    char === '/' ? '\\/' : `\\u00${char.charCodeAt(0).toString(16)}`,
+  );
 }
 
 /** Plain scalars that every YAML version reads as strings. */
 const PLAIN = /^[a-zA-Z][a-zA-Z0-9_:./-]*[a-zA-Z0-9]$/u;
-const WORD = /^(?:y|n|yes|no|on|off|true|false|null|~)$/iu;
+const KEYWORD = /^(?:y|n|yes|no|on|off|true|false|null|~)$/iu;
 
 export function toYaml(tree: Tree, random: Random): string {
   const head = random.pick(['', '', '', '---\n', '# a policy\n', '\ufeff', '%YAML 1.1\n---\n']);
@@ -70,8 +72,8 @@ function writeFlow(tree: Tree, random: Random): string {
 }
 
 function writeScalar(text: string, random: Random): string {
-  if (PLAIN.test(text) && !text.includes(': ') && !WORD.test(text) && random.chance(0.7)) return text;
+  if (PLAIN.test(text) && !text.includes(': ') && !KEYWORD.test(text) && random.chance(0.7)) return text;
   const simple = /^[\x20-\x7e]*$/u.test(text);
   if (simple && random.chance(0.4)) return `'${text.replaceAll("'", "''")}'`;
-  return JSON.stringify(text).replace(/[\u2028\u2029]/gu, (c) => `\\u${c.charCodeAt(0).toString(16)}`);
+  return JSON.stringify(text).replace(/[\u2028\u2029]/gu, (char) => `\\u${char.charCodeAt(0).toString(16)}`);
 }

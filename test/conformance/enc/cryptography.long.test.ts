@@ -41,61 +41,72 @@ describe(`$enc and Python's cryptography, seed ${seed}`, () => {
   const contexts = fc.sample(arbitraryContext(), { numRuns: COUNT, seed });
 
   test(`${COUNT} values encrypted by Python decrypt here`, () => {
-    const sealed = runPython('seal', (at) => ({
-      context: contexts[at] as OpenContext,
-      value: values[at] as Value,
+    const sealed = runPython('seal', (index) => ({
+      context: contexts[index] as OpenContext,
+      value: values[index] as Value,
     }));
-    for (const [at, line] of sealed.entries()) {
-      const opened = openValue(keys, aadOf(contexts[at] as OpenContext), parseValue(line));
-      assert.equal(canonicalText(opened), canonicalText(values[at] as Value), `value ${at}`);
+    for (const [index, line] of sealed.entries()) {
+      const opened = openValue(keys, buildAad(contexts[index] as OpenContext), parseValue(line));
+      assert.equal(canonicalText(opened), canonicalText(values[index] as Value), `value ${index}`);
     }
   });
 
   test(`${COUNT} values encrypted here decrypt in Python, byte for byte`, () => {
-    const opened = runPython('open', (at) => ({ context: contexts[at] as OpenContext, enc: sealHere(at) }));
-    for (const [at, line] of opened.entries())
-      assert.equal(line, canonicalText(values[at] as Value), `value ${at}`);
+    const opened = runPython('open', (index) => ({
+      context: contexts[index] as OpenContext,
+      enc: sealLocally(index),
+    }));
+    for (const [index, line] of opened.entries())
+      assert.equal(line, canonicalText(values[index] as Value), `value ${index}`);
   });
 
   test('both reject a value that is bound to another context or was tampered with', () => {
-    const changed = runPython('open', (at) => breakOne(at, sealHere(at)), 400);
+    const changed = runPython('open', (index) => corruptOnePart(index, sealLocally(index)), 400);
     assert.deepEqual(new Set(changed), new Set(['!InvalidTag']));
-    for (let at = 0; at < 400; at += 1) {
-      const { context, enc } = breakOne(at, sealHere(at));
+    for (let index = 0; index < 400; index += 1) {
+      const { context, enc } = corruptOnePart(index, sealLocally(index));
       assert.throws(
-        () => openValue(keys, aadOf(context), enc),
-        (thrown) => thrown instanceof ColonnadeError && thrown.code === 'decrypt_failed',
+        () => openValue(keys, buildAad(context), enc),
+        (error) => error instanceof ColonnadeError && error.code === 'decrypt_failed',
       );
     }
   });
 
-  function sealHere(at: number): Value {
-    return encodeTree(zEnc, sealValue(keys, aadOf(contexts[at] as OpenContext), values[at] as Value));
+  function sealLocally(index: number): Value {
+    return encodeTree(
+      zEnc,
+      sealValue(keys, buildAad(contexts[index] as OpenContext), values[index] as Value),
+    );
   }
 
   /** Alters one part of an encrypted value or its context. */
-  function breakOne(at: number, enc: Value): { context: OpenContext; enc: Value } {
-    const context = contexts[at] as OpenContext;
+  function corruptOnePart(index: number, enc: Value): { context: OpenContext; enc: Value } {
+    const context = contexts[index] as OpenContext;
     const fields = ['nonce_b64', 'ct_b64', 'dek_wrap_nonce_b64', 'dek_wrapped_b64'] as const;
-    const field = fields[at % 5];
+    const field = fields[index % 5];
     if (field === undefined) return { context: { ...context, name: `${context.name}x` }, enc };
     const inner = (enc as ValueObject).$enc as ValueObject;
     const bytes = Buffer.from(inner[field] as string, 'base64');
-    const index = at % bytes.length;
-    bytes[index] = (bytes[index] as number) ^ (1 << (at % 8));
+    const byteIndex = index % bytes.length;
+    bytes[byteIndex] = (bytes[byteIndex] as number) ^ (1 << (index % 8));
     return { context, enc: { $enc: { ...inner, [field]: bytes.toString('base64') } } };
   }
 });
 
-function aadOf(c: OpenContext): string {
-  return pillarAad({ tgtType: c.tgt_type, tgtId: c.tgt_id, pillarenv: c.pillarenv, name: c.name });
+function buildAad(context: OpenContext): string {
+  return pillarAad({
+    tgtType: context.tgt_type,
+    tgtId: context.tgt_id,
+    pillarenv: context.pillarenv,
+    name: context.name,
+  });
 }
 
 /** Generates every kind of target, with IDs and names in any writing system. */
 function arbitraryContext(): fc.Arbitrary<OpenContext> {
   const id = fc
     .string({ unit: 'grapheme', minLength: 1, maxLength: 12 })
-    .map((s) => s.replace(/[:;,/\\\s]/gu, '_'));
+    .map((text) => text.replace(/[:;,/\\\s]/gu, '_'));
   const target: fc.Arbitrary<ResolvedTarget> = fc.oneof(
     fc.constant(rootTarget),
     fc.tuple(id, id).map(([minion, master]) => minionTarget(minion, master)),
@@ -110,11 +121,16 @@ function arbitraryContext(): fc.Arbitrary<OpenContext> {
   const name = fc.string({ unit: 'grapheme', minLength: 1, maxLength: 30 });
   return fc
     .tuple(target, name)
-    .map(([t, n]) => ({ tgt_type: t.tgtType, tgt_id: t.tgtId, pillarenv: t.pillarenv, name: n }));
+    .map(([resolvedTarget, pillarName]) => ({
+      tgt_type: resolvedTarget.tgtType,
+      tgt_id: resolvedTarget.tgtId,
+      pillarenv: resolvedTarget.pillarenv,
+      name: pillarName,
+    }));
 }
 
-function runPython(mode: 'seal' | 'open', message: (at: number) => ValueObject, count = COUNT): string[] {
-  const input = Array.from({ length: count }, (_, at) => `${canonicalText(message(at))}\n`).join('');
+function runPython(mode: 'seal' | 'open', message: (index: number) => ValueObject, count = COUNT): string[] {
+  const input = Array.from({ length: count }, (_, index) => `${canonicalText(message(index))}\n`).join('');
   // -I isolates Python from environment variables and the working directory.
   const result = spawnSync(python, ['-I', SCRIPT, mode, key.toString('base64'), KID], {
     input,

@@ -17,23 +17,27 @@ const COUNT = generatedCases(12_000);
 describe(`canonical JSON and Python's json.dumps, seed ${seed}`, { skip }, () => {
   test(`${COUNT} values written here come back from Python as the same bytes`, () => {
     const values = fc.sample(arbitraryValue(), { numRuns: COUNT, seed });
-    const ours = values.map((value) => Buffer.from(canonicalBytes(value)));
-    const python = splitLines(runPython(['rewrite'], joinLines(ours)));
-    assert.equal(python.length, COUNT, named('lines from Python'));
+    const ourLines = values.map((value) => Buffer.from(canonicalBytes(value)));
+    const python = splitLines(runPython(['rewrite'], joinLines(ourLines)));
+    assert.equal(python.length, COUNT, withSeedHint('lines from Python'));
     for (const [index, line] of python.entries()) {
-      assertSameBytes(line, ours[index] as Buffer, index);
-      assert.ok(valuesEqual(parseValue(line), values[index] ?? null), named(`value ${index}`));
+      assertSameBytes(line, ourLines[index] as Buffer, index);
+      assert.ok(valuesEqual(parseValue(line), values[index] ?? null), withSeedHint(`value ${index}`));
     }
   });
 
   test(`${COUNT} values written by Python, in any notation, produce the same bytes as json.dumps`, () => {
     const lines = splitLines(runPython(['generate', String(seed), String(COUNT)]));
-    assert.equal(lines.length, 2 * COUNT, named('lines from Python'));
+    assert.equal(lines.length, 2 * COUNT, withSeedHint('lines from Python'));
     for (let index = 0; index < COUNT; index++) {
       const notation = lines[2 * index] as Buffer;
       const expected = lines[2 * index + 1] as Buffer;
       assertSameBytes(Buffer.from(canonicalBytes(parseValue(notation))), expected, index);
-      assert.equal(canonicalText(parseValue(expected)), expected.toString('utf8'), named(`value ${index}`));
+      assert.equal(
+        canonicalText(parseValue(expected)),
+        expected.toString('utf8'),
+        withSeedHint(`value ${index}`),
+      );
     }
   });
 
@@ -60,7 +64,7 @@ function runPython(args: string[], input?: Buffer): Buffer {
   // -I isolates Python from environment variables and the working directory.
   const result = spawnSync('python3', ['-I', SCRIPT, ...args], { input, maxBuffer: 2 ** 28 });
   assert.ifError(result.error);
-  assert.equal(result.status, 0, named(`python3: ${result.stderr.toString('utf8')}`));
+  assert.equal(result.status, 0, withSeedHint(`python3: ${result.stderr.toString('utf8')}`));
   return result.stdout;
 }
 
@@ -81,9 +85,9 @@ function splitLines(output: Buffer): Buffer[] {
 
 function assertSameBytes(actual: Buffer, expected: Buffer, index: number): void {
   if (actual.equals(expected)) return;
-  assert.equal(actual.toString('utf8'), expected.toString('utf8'), named(`value ${index}`));
+  assert.equal(actual.toString('utf8'), expected.toString('utf8'), withSeedHint(`value ${index}`));
 }
 
-function named(what: string): string {
-  return `${what} (repeat with COLONNADE_TEST_SEED=${seed})`;
+function withSeedHint(title: string): string {
+  return `${title} (repeat with COLONNADE_TEST_SEED=${seed})`;
 }

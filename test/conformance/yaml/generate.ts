@@ -12,14 +12,14 @@ const WORDS = [
   '1e e1 + -1- 1-2 0755a ::1 fe80::1 -x ?x :x /etc/salt @a %a `a !a & * | > it\'s a"b salt://x http://h:80/p?a=b#c C:\\x',
   '$enc 1,2 1,000 naïve 日本 😀 a\u00a0b -- ---x',
 ]
-  .flatMap((words) => words.split(' '))
+  .flatMap((line) => line.split(' '))
   .concat('2001-12-14 21:59:43.10 -5', 'a b', '1 2', '0 1', 'yes no');
 
 /** Numbers in the notations that people and programs use, and strings that only look like numbers. */
 const numberLike = fc
   .array(fc.constantFrom(...'00112345678_.:+-eExXbBoTZ'), { minLength: 1, maxLength: 9 })
-  .map((parts) => parts.join(''));
-const twisted = fc
+  .map((pieces) => pieces.join(''));
+const mutatedWord = fc
   .tuple(
     fc.constantFrom(...WORDS),
     fc.constantFrom('', '', '-', '+', '0', '_', '.'),
@@ -28,43 +28,45 @@ const twisted = fc
   .map(([word, before, after]) => before + word + after);
 
 const plainScalar = fc
-  .oneof(fc.constantFrom(...WORDS), numberLike, twisted)
+  .oneof(fc.constantFrom(...WORDS), numberLike, mutatedWord)
   // On a line of its own, `...` ends the document.
   .filter((text) => text !== '...');
 
 /** Only Salt reads a lone `-` in a flow collection as a string. Our parser rejects it. */
-const inFlow = (text: string) => !/^-$|[[\]{},]/.test(text);
+const isFlowSafe = (text: string) => !/^-$|[[\]{},]/.test(text);
 
 /** Places a scalar in a document: alone, as an item, value or key, in a flow collection, quoted or anchored. */
-export const scalarDocument = fc.tuple(plainScalar, fc.integer({ min: 0, max: 11 })).map(([text, place]) => {
-  if (place >= 5 && place <= 7 && !inFlow(text)) return `- ${text}\n`;
-  switch (place) {
-    case 0:
-      return text;
-    case 1:
-      return `- ${text}\n- x\n`;
-    case 2:
-      return `k: ${text}\n`;
-    case 3:
-      return `${text}: v\n`;
-    case 4:
-      return `k: ${text} # a comment\n`;
-    case 5:
-      return `[${text}, ${text}]`;
-    case 6:
-      return `{${text}: 1}`;
-    case 7:
-      return `{k: ${text}}`;
-    case 8:
-      return `'${text.replaceAll("'", "''")}': ${JSON.stringify(text)}\n`;
-    case 9:
-      return `a: &x ${text}\nb: *x\n`;
-    case 10:
-      return `a: !!str ${text}\n`;
-    default:
-      return `k: |\n  ${text}\n  ${text}\nl: >-\n  ${text}\n  ${text}\n`;
-  }
-});
+export const scalarDocument = fc
+  .tuple(plainScalar, fc.integer({ min: 0, max: 11 }))
+  .map(([text, position]) => {
+    if (position >= 5 && position <= 7 && !isFlowSafe(text)) return `- ${text}\n`;
+    switch (position) {
+      case 0:
+        return text;
+      case 1:
+        return `- ${text}\n- x\n`;
+      case 2:
+        return `k: ${text}\n`;
+      case 3:
+        return `${text}: v\n`;
+      case 4:
+        return `k: ${text} # a comment\n`;
+      case 5:
+        return `[${text}, ${text}]`;
+      case 6:
+        return `{${text}: 1}`;
+      case 7:
+        return `{k: ${text}}`;
+      case 8:
+        return `'${text.replaceAll("'", "''")}': ${JSON.stringify(text)}\n`;
+      case 9:
+        return `a: &x ${text}\nb: *x\n`;
+      case 10:
+        return `a: !!str ${text}\n`;
+      default:
+        return `k: |\n  ${text}\n  ${text}\nl: >-\n  ${text}\n  ${text}\n`;
+    }
+  });
 
 /**
  * Draws from only a few names so that keys collide: in merges, as anchors, as duplicates, or as both a string and a
@@ -92,11 +94,11 @@ const key = fc.oneof(
 );
 const leaf = fc.constantFrom('1', 'x', '~', '0644', 'yes', '"q"', '[1, x]', '{a: 1}', '2024-01-01', '');
 
-const ownPairs = fc.uniqueArray(fc.tuple(key, leaf), {
+const uniquePairs = fc.uniqueArray(fc.tuple(key, leaf), {
   maxLength: 3,
   selector: ([name]) => name.replaceAll(/["']/g, ''),
 });
-const doubledPairs = fc.array(fc.tuple(key, leaf), { maxLength: 4 });
+const pairsWithDuplicates = fc.array(fc.tuple(key, leaf), { maxLength: 4 });
 const anchor = fc.constantFrom('*m0', '*m0', '*m0', '*m1', '*m1', '*m2', '*m3');
 const merge = fc.oneof(
   { weight: 12, arbitrary: anchor },
@@ -104,7 +106,7 @@ const merge = fc.oneof(
     weight: 6,
     arbitrary: fc
       .uniqueArray(fc.oneof(anchor, fc.constantFrom('{z: 1}', '{a: 5}')), { maxLength: 3 })
-      .map((all) => `[${all.join(', ')}]`),
+      .map((sources) => `[${sources.join(', ')}]`),
   },
   { weight: 1, arbitrary: fc.constantFrom('{a: 7, q: 8}', '*s', 'x', '~', '[x]', '"*m0"') },
 );
@@ -113,7 +115,7 @@ const merge = fc.oneof(
 export const mergeDocument = fc
   .array(
     fc.tuple(
-      fc.oneof({ weight: 20, arbitrary: ownPairs }, { weight: 1, arbitrary: doubledPairs }),
+      fc.oneof({ weight: 20, arbitrary: uniquePairs }, { weight: 1, arbitrary: pairsWithDuplicates }),
       fc.option(merge),
       fc.nat(4),
       fc.boolean(),
@@ -124,12 +126,12 @@ export const mergeDocument = fc
     },
   )
   .map((maps) => {
-    const text = maps.map(([pairs, merged, place, flow], index) => {
+    const text = maps.map(([pairs, merged, position, flow], index) => {
       const lines = pairs.map(([name, value]) => (flow ? `${name}: ${value || '~'}` : `  ${name}: ${value}`));
       // Avoid mappings that merge themselves. Salt reads them, but they are not worth supporting.
       const target = merged?.replaceAll(new RegExp(`\\*m[${index}-9]`, 'g'), '{y: 3}');
       if (target !== undefined)
-        lines.splice(Math.min(place, lines.length), 0, flow ? `<<: ${target}` : `  <<: ${target}`);
+        lines.splice(Math.min(position, lines.length), 0, flow ? `<<: ${target}` : `  <<: ${target}`);
       if (flow || lines.length === 0) return `k${index}: &m${index} {${lines.join(', ')}}`;
       return `k${index}: &m${index}\n${lines.join('\n')}`;
     });
@@ -139,7 +141,7 @@ export const mergeDocument = fc
 const PIECES = 'a|b| |  |:|: |#| # c|- |?|"|\'|,|[|]|{|}|>|&x |*x|!|\t|1|é'.split('|').concat('|');
 const STARTS = '|  |    |- |k: |k:|  k: |  - |? |k: >-|---|...'.split('|').concat('', 'k: |', '  k: |+');
 
-const line = fc.array(fc.constantFrom(...PIECES), { maxLength: 7 }).map((parts) => parts.join(''));
+const line = fc.array(fc.constantFrom(...PIECES), { maxLength: 7 }).map((pieces) => pieces.join(''));
 
 /** Randomly indented lines that may or may not be valid YAML, for comparing the two grammars. */
 export const roughDocument = fc

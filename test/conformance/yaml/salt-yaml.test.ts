@@ -23,79 +23,82 @@ for (const version of isSoakTest ? ['3006', '3008'] : ['3008']) {
     test('documents with anchors, merge keys and colliding keys', () =>
       compare(version, sample(mergeDocument, 3000)));
     test('malformed YAML is never read as a different value', () =>
-      compareRough(version, sample(roughDocument, 3000)));
+      compareFuzzed(version, sample(roughDocument, 3000)));
     test('Salt reads values written here unchanged', async () => {
       const values = sample(arbitraryValue(), 4000);
-      const answers = await askSalt(version, values.map(valueToYaml));
+      const saltResults = await parseWithSalt(version, values.map(valueToYaml));
       for (const [index, value] of values.entries()) {
-        assert.equal(answers[index], `value ${canonicalText(value)}`, named(valueToYaml(value)));
+        assert.equal(saltResults[index], `value ${canonicalText(value)}`, describeCase(valueToYaml(value)));
       }
     });
   });
 }
 
-function sample<T>(arbitrary: fc.Arbitrary<T>, all: number): T[] {
-  return fc.sample(arbitrary, { numRuns: generatedCases(all, 300), seed });
+function sample<T>(arbitrary: fc.Arbitrary<T>, fullCount: number): T[] {
+  return fc.sample(arbitrary, { numRuns: generatedCases(fullCount, 300), seed });
 }
 
 /** Asserts that both parsers return the same value, or that both reject the document. */
 async function compare(version: string, documents: readonly string[]): Promise<void> {
-  const answers = await askSalt(version, documents);
-  const told = { value: 0, refused: 0 };
+  const saltResults = await parseWithSalt(version, documents);
+  const counts = { value: 0, refused: 0 };
   for (const [index, document] of documents.entries()) {
-    const ours = read(document);
-    const salts = answers[index] ?? '';
-    told[ours.startsWith('value ') ? 'value' : 'refused'] += 1;
+    const actual = read(document);
+    const expected = saltResults[index] ?? '';
+    counts[actual.startsWith('value ') ? 'value' : 'refused'] += 1;
     // The README lists the flow collections that the two parsers treat differently.
-    if (/in brackets/u.test(ours)) continue;
-    if (salts.startsWith('value ')) assert.equal(ours, salts, named(document));
-    else assert.match(ours, /^refused /u, `${named(document)}: Salt says ${salts}, we ${ours}`);
+    if (/in brackets/u.test(actual)) continue;
+    if (expected.startsWith('value ')) assert.equal(actual, expected, describeCase(document));
+    else assert.match(actual, /^refused /u, `${describeCase(document)}: Salt says ${expected}, we ${actual}`);
   }
   // The comparison proves nothing unless the generator produces both valid and invalid documents.
-  assert.ok(told.value > documents.length / 5 && told.refused > documents.length / 50, JSON.stringify(told));
+  assert.ok(
+    counts.value > documents.length / 5 && counts.refused > documents.length / 50,
+    JSON.stringify(counts),
+  );
 }
 
 /** Asserts that the parsers agree whenever both accept a document. They need not accept the same malformed input. */
-async function compareRough(version: string, documents: readonly string[]): Promise<void> {
-  const answers = await askSalt(version, documents);
-  let both = 0;
+async function compareFuzzed(version: string, documents: readonly string[]): Promise<void> {
+  const saltResults = await parseWithSalt(version, documents);
+  let acceptedByBoth = 0;
   for (const [index, document] of documents.entries()) {
-    const ours = read(document);
-    const salts = answers[index] ?? '';
-    if (salts === 'unfit cycle') assert.match(ours, /^refused /u, named(document));
-    if (!ours.startsWith('value ') || !salts.startsWith('value ')) continue;
-    both += 1;
-    assert.equal(ours, salts, named(document));
+    const actual = read(document);
+    const expected = saltResults[index] ?? '';
+    if (expected === 'unfit cycle') assert.match(actual, /^refused /u, describeCase(document));
+    if (!actual.startsWith('value ') || !expected.startsWith('value ')) continue;
+    acceptedByBoth += 1;
+    assert.equal(actual, expected, describeCase(document));
   }
-  assert.ok(both > documents.length / 20, `only ${both} documents were read by both`);
+  assert.ok(acceptedByBoth > documents.length / 20, `only ${acceptedByBoth} documents were read by both`);
 }
 
 function read(document: string): string {
   try {
     return `value ${canonicalText(valueFromSaltYaml(document))}`;
-  } catch (thrown) {
-    if (!(thrown instanceof ValueError)) throw thrown;
-    assert.ok(thrown.line !== undefined && thrown.line >= 1, named(document));
-    return `refused ${thrown.message}`;
+  } catch (error) {
+    if (!(error instanceof ValueError)) throw error;
+    assert.ok(error.line !== undefined && error.line >= 1, describeCase(document));
+    return `refused ${error.message}`;
   }
 }
 
-async function askSalt(version: string, documents: readonly string[]): Promise<string[]> {
+async function parseWithSalt(version: string, documents: readonly string[]): Promise<string[]> {
   const python = await ensureVenv(
     `salt-${version}`,
     await readRequirements(path.join(REQUIREMENTS, `requirements-${version}.txt`)),
   );
   const child = spawn(python, ['-I', SCRIPT], { stdio: ['pipe', 'pipe', 'inherit'] });
   child.stdin.end(documents.map((document) => `${JSON.stringify(document)}\n`).join(''));
-  const answers = (await collect(child.stdout)).split('\n');
+  const saltResults = (await collect(child.stdout)).split('\n');
   assert.equal(
-    answers.length,
+    saltResults.length,
     documents.length + 1,
-    `Salt answered ${answers.length - 1} of ${documents.length}`,
+    `Salt answered ${saltResults.length - 1} of ${documents.length}`,
   );
-  return answers;
+  return saltResults;
 }
 
-function named(document: string): string {
+function describeCase(document: string): string {
   return `seed ${seed}, ${JSON.stringify(document)}`;
 }

@@ -16,7 +16,7 @@ export type Api = Disposable & {
   /** Returns a live copy of a collection, by UID. Calls `onChange` for one change at a time. */
   watch<T extends Resource>(
     path: string,
-    onChange: (one: T, type: 'ADDED' | 'MODIFIED' | 'DELETED') => Promise<unknown>,
+    onChange: (resource: T, type: 'ADDED' | 'MODIFIED' | 'DELETED') => Promise<unknown>,
   ): ReadonlyMap<string, T>;
 };
 
@@ -26,10 +26,10 @@ export function connectToApi(socketPath: string): Api {
 
   async function open(method: string, path: string, body?: object): Promise<IncomingMessage> {
     const headers = { 'content-type': `application/${method === 'PATCH' ? 'merge-patch+' : ''}json` };
-    const sent = request({ socketPath, method, path, headers, agent: false });
-    const [answer] = await once(sent.end(JSON.stringify(body)), 'response');
-    if (answer.statusCode >= 300) throw new Error(`${method} ${path}: ${await text(answer)}`);
-    return answer;
+    const clientRequest = request({ socketPath, method, path, headers, agent: false });
+    const [response] = await once(clientRequest.end(JSON.stringify(body)), 'response');
+    if (response.statusCode >= 300) throw new Error(`${method} ${path}: ${await text(response)}`);
+    return response;
   }
 
   function report(error: unknown): void {
@@ -43,20 +43,20 @@ export function connectToApi(socketPath: string): Api {
   return {
     send: async (method, path, body) => void (await text(await open(method, path, body))),
     watch(path, onChange) {
-      const all = new Map();
+      const resourcesByUid = new Map();
       void repeat(async () => {
         const events = await open('GET', `${path}?watch=1&resourceVersion=0&timeoutSeconds=86400`);
         // Each watch begins with all the objects that exist.
-        all.clear();
+        resourcesByUid.clear();
         for await (const line of createInterface(events)) {
           const { type, object } = JSON.parse(line);
           if (type === 'ERROR') throw new Error(object.message);
-          if (type === 'DELETED') all.delete(object.metadata.uid);
-          else all.set(object.metadata.uid, object);
+          if (type === 'DELETED') resourcesByUid.delete(object.metadata.uid);
+          else resourcesByUid.set(object.metadata.uid, object);
           await onChange(object, type).catch(report);
         }
       });
-      return all;
+      return resourcesByUid;
     },
     [Symbol.dispose]: () => stopped.abort(),
   };

@@ -19,20 +19,20 @@ const IN_NINE_DAYS = '--import=data:text/javascript,Date.now=(now=>()=>now()+9*8
 const HOOK_RUNS = 'kubectl exec hook-runner-0 -- grep -c ran /var/lib/colonnade/hook-runner/ran';
 
 describe('an installation in Kubernetes', { skip, timeout: 1_800_000 }, () => {
-  const started = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cluster: Cluster;
   let site: Site;
   let key: string;
   let lastSeq = 0;
 
-  const replicas = () =>
+  const readReplicaCounts = () =>
     site.run(
       "kubectl -n pillars get deploy/pillar-api sts/audit-sink sts/hook-runner -o 'jsonpath={..spec.replicas}'",
     );
-  async function post(token: string, where: string, body: object = {}) {
+  async function post(token: string, route: string, body: object = {}) {
     const headers = { authorization: `Bearer ${token.trim()}`, 'content-type': 'application/json' };
     const request = JSON.stringify({ method: 'POST', headers, body: JSON.stringify(body) });
-    const script = `const answer = await fetch('${site.url}${where}', ${request});
+    const script = `const answer = await fetch('${site.url}${route}', ${request});
 process.stdout.write(await answer.text());
 process.exitCode = answer.ok ? 0 : 1;`;
     const text = await site.run(`"${process.execPath}" --input-type=module -e ${quote(script)}`);
@@ -58,14 +58,14 @@ process.exitCode = answer.ok ? 0 : 1;`;
   }
 
   before(async () => {
-    cluster = started.use(await startCluster());
-    site = started.use(await openSite(cluster, 'pillars'));
+    cluster = resources.use(await startCluster());
+    site = resources.use(await openSite(cluster, 'pillars'));
     await site.describeAs(SMALL);
     await site.run(`mkdir -p hooks.d/pillar-changed
 printf '#!/bin/sh\\necho ran >>/var/lib/colonnade/hook-runner/ran\\n' >hooks.d/pillar-changed/10-note
 chmod +x hooks.d/pillar-changed/10-note; colonnade deploy files out; kubectl apply -k out`);
   });
-  after(() => started.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('the kustomization starts, and a subscriber gets an event', async () => {
     await site.untilReady();
@@ -107,13 +107,14 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     );
     await site.run('colonnade backup create monday; colonnade backup verify monday');
     const { streams, created_at } = JSON.parse(await readFile(site.at('monday/backup.json'), 'utf8'));
-    const all = Object.entries(contracts).flatMap(([name, value]) =>
+    const streamNames = Object.entries(contracts).flatMap(([name, value]) =>
       name.endsWith('_STREAM') ? [String(value)] : [],
     );
-    assert.deepEqual(streams.toSorted(), [...all, 'INBOX_billing'].toSorted());
-    assert.equal(await replicas(), '1 1 1');
-    const known = "kubectl -n pillars get secret operator -o 'jsonpath={.data.last-backup}' | base64 -d";
-    assert.equal(await site.run(known), created_at);
+    assert.deepEqual(streams.toSorted(), [...streamNames, 'INBOX_billing'].toSorted());
+    assert.equal(await readReplicaCounts(), '1 1 1');
+    const lastBackupCommand =
+      "kubectl -n pillars get secret operator -o 'jsonpath={.data.last-backup}' | base64 -d";
+    assert.equal(await site.run(lastBackupCommand), created_at);
     assert.equal(await site.run('kubectl -n pillars get pods -l colonnade/backup -o name'), '');
     await site.run('colonnade pillar create later --root --value 1');
   });
@@ -121,7 +122,7 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
   test('a test restore reports damage that checksums miss, and records only an intact backup', async () => {
     const sql = (text: string) =>
       `"${process.execPath}" -e "new (require('node:sqlite').DatabaseSync)('estate.db').exec(process.argv[1])" "${text}"`;
-    const damages = [
+    const corruptions = [
       ['truncate -s 8192 estate.db', /the estate: the estate file is corrupt/u],
       [sql("DELETE FROM pillars WHERE name = 'second'"), /pillars has 1 row, and the backup recorded 2/u],
       [sql("UPDATE pillars SET name = 'moved' WHERE is_secret"), /1 cannot be decrypted: moved /u],
@@ -134,22 +135,22 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
       ['truncate -s -20 hook-runner.tar.gz', /hook-runner\.tar\.gz: tar/u],
     ] as const;
     await Promise.all(
-      damages.map(async ([damage, message], index) => {
-        await site.run(`cp -r monday bad${index}; cd bad${index}; ${damage}`);
+      corruptions.map(async ([corruptCommand, message], index) => {
+        await site.run(`cp -r monday bad${index}; cd bad${index}; ${corruptCommand}`);
         await signAgain(site, `bad${index}`);
         await site.refused(`colonnade backup drill bad${index}`, message);
       }),
     );
     await site.refused('colonnade backup restore bad1 --verify', /failed the check of the estate/u);
     await site.refused('colonnade backup drill monday --file other/colonnade.yaml', /not the root key/u);
-    const proven =
+    const lastProvenBackupCommand =
       "kubectl -n pillars get secret operator -o 'jsonpath={.data.last-proven-backup}' | base64 -d";
-    assert.equal(await site.run(proven), '');
+    assert.equal(await site.run(lastProvenBackupCommand), '');
     const { created_at, decrypted } = JSON.parse(await site.run('colonnade backup drill monday --json'));
     assert.equal(decrypted, 2, 'the secret and its version');
-    assert.equal(await site.run(proven), created_at);
+    assert.equal(await site.run(lastProvenBackupCommand), created_at);
     await site.refused('colonnade backup drill bad1', /failed the check of the estate/u);
-    assert.equal(await site.run(proven), '', 'the same backup, damaged since');
+    assert.equal(await site.run(lastProvenBackupCommand), '', 'the same backup, damaged since');
     await site.run('colonnade backup drill monday');
   });
 
@@ -157,17 +158,20 @@ printf s3cret | colonnade pillar create first --root --secret; colonnade pillar 
     await site.run(
       `(exec "${process.execPath}" colonnade.cjs backup create broken >broken.log 2>&1) & echo $! >pid`,
     );
-    await waitFor('the pause', async () => (await replicas()) === '0 0 0', { ...PATIENTLY, everyMs: 100 });
+    await waitFor('the pause', async () => (await readReplicaCounts()) === '0 0 0', {
+      ...PATIENTLY,
+      everyMs: 100,
+    });
     await site.run('kill -KILL $(cat pid)');
     await site.refused('colonnade backup create second', /another backup or restore is running/u);
     await site.run(`kubectl -n pillars exec -i backup -- touch -d -3min ${BEAT_FILE}`);
-    await waitFor('the services', async () => (await replicas()) === '1 1 1', PATIENTLY);
+    await waitFor('the services', async () => (await readReplicaCounts()) === '1 1 1', PATIENTLY);
     await site.refused('colonnade backup verify broken', /not a complete backup/u);
   });
 
   test('a restore into a new namespace brings back secrets, logs, hooks, and the inbox with its position', async () => {
     await site.refused('colonnade backup restore monday --replace', /has volumes already/u);
-    const drill = started.use(await openSite(cluster, 'drill'));
+    const drill = resources.use(await openSite(cluster, 'drill'));
     await site.run(`cp -a monday secrets '${drill.at('')}'`);
     await site[Symbol.asyncDispose]();
     site = drill;

@@ -12,7 +12,7 @@ import { KUBECONFIG, KUBECTL, type NodeAccess, startNode } from './node.ts';
 import { VOLUMES } from './provider.ts';
 import { fullNameOf } from './stand-ins.ts';
 
-const IMAGES = '/opt/debian/usr/bin/ctr --namespace k8s.io images';
+const CTR_IMAGES = '/opt/debian/usr/bin/ctr --namespace k8s.io images';
 
 export type Cluster = AsyncDisposable & {
   dir: string;
@@ -36,15 +36,15 @@ export const skipWithoutCluster = async (): Promise<false | string> =>
 
 /** Starts a cluster, or joins the running one whose `dir` is in COLONNADE_TEST_CLUSTER. */
 export async function startCluster(): Promise<Cluster> {
-  await using started = new AsyncDisposableStack();
-  const running = process.env.COLONNADE_TEST_CLUSTER;
-  const dir = running ?? started.use(await tempDir('cluster')).path;
+  await using resources = new AsyncDisposableStack();
+  const existingDir = process.env.COLONNADE_TEST_CLUSTER;
+  const dir = existingDir ?? resources.use(await tempDir('cluster')).path;
   const file = path.join(dir, 'access.json');
-  if (running === undefined) await writeFile(file, JSON.stringify(await startNode(dir, started)));
-  return clusterOf(JSON.parse(await readFile(file, 'utf8')), started.move());
+  if (existingDir === undefined) await writeFile(file, JSON.stringify(await startNode(dir, resources)));
+  return createCluster(JSON.parse(await readFile(file, 'utf8')), resources.move());
 }
 
-function clusterOf(node: NodeAccess, started: AsyncDisposableStack): Cluster {
+function createCluster(node: NodeAccess, resources: AsyncDisposableStack): Cluster {
   const sh = shellOn(node, { namespace: node.namespace, address: NODE_ADDRESS });
   return {
     dir: node.dir,
@@ -53,18 +53,20 @@ function clusterOf(node: NodeAccess, started: AsyncDisposableStack): Cluster {
     sh,
     addOutsideMachine: () => startOutsideMachine(node.dir, node.namespace),
     async loadImage({ name, layers, config }) {
-      if ((await sh(`${IMAGES} list --quiet`)).split('\n').includes(fullNameOf(name))) return;
+      if ((await sh(`${CTR_IMAGES} list --quiet`)).split('\n').includes(fullNameOf(name))) return;
       const layout = await mkdtemp(path.join(node.root, 'image-'));
       await writeLayout(layout, [{ names: [fullNameOf(name)], layers, config }]);
-      const onNode = `/${path.basename(layout)}`;
-      await sh(`tar -c -C ${onNode} oci-layout index.json blobs | ${IMAGES} import - && rm -r ${onNode}`);
+      const pathOnNode = `/${path.basename(layout)}`;
+      await sh(
+        `tar -c -C ${pathOnNode} oci-layout index.json blobs | ${CTR_IMAGES} import - && rm -r ${pathOnNode}`,
+      );
     },
     tagImage: async (image, name) =>
-      void (await sh(`${IMAGES} tag --force ${fullNameOf(image)} ${fullNameOf(name)}`)),
+      void (await sh(`${CTR_IMAGES} tag --force ${fullNameOf(image)} ${fullNameOf(name)}`)),
     async volumeOf(namespace, claim) {
       const volume = await sh(`${KUBECTL} -n ${namespace} get pvc ${claim} -o jsonpath={.spec.volumeName}`);
       return path.join(node.root, VOLUMES, volume);
     },
-    [Symbol.asyncDispose]: () => started.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

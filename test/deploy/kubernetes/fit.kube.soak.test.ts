@@ -15,17 +15,17 @@ const AUTOSCALED = ['deployment/pillar-api', 'deployment/pillar-merger', 'statef
 const SCALABLE = `${AUTOSCALED.join(' ')} statefulset/hook-runner`;
 const KEYS = '/var/lib/colonnade/crypto-kms/stream-copy.json';
 
-const smallFor = ({ range }: Site) => ({
+const buildSmallConfig = ({ range }: Site) => ({
   size: 'small',
   outside: { bridge: { address: 'bridge.example', allow: [range] } },
   pods: { limits: { memory: '1Gi' }, user: 12_345, node_selector: { 'kubernetes.io/os': 'linux' } },
 });
 
 /** Returns the lines of the manual that match, adapted to a site. */
-async function quoteManual({ namespace }: Site, lines: RegExp): Promise<string> {
-  const found = (await readFile(path.join(checkout, 'docs/operate/kubernetes.md'), 'utf8')).match(lines);
-  assert.ok(found, `the manual lacks ${lines}`);
-  return found.join('\n').replaceAll('-n colonnade', `-n ${namespace}`);
+async function quoteManual({ namespace }: Site, pattern: RegExp): Promise<string> {
+  const matches = (await readFile(path.join(checkout, 'docs/operate/kubernetes.md'), 'utf8')).match(pattern);
+  assert.ok(matches, `the manual lacks ${pattern}`);
+  return matches.join('\n').replaceAll('-n colonnade', `-n ${namespace}`);
 }
 
 /** Runs commands while a `kubectl port-forward` is listening. */
@@ -35,7 +35,7 @@ until grep -qs Forwarding forward.log; do kill -0 $!; sleep 0.2; done
 rm forward.log
 ${commands}`;
 
-const untilLeads = (site: Site, pod: string) =>
+const waitUntilLeader = (site: Site, pod: string) =>
   site.until(`kubectl get --raw /api/v1/namespaces/${site.namespace}/pods/${pod}:8086/proxy/metrics |
 grep '^colonnade_hook_runner_leads.* 1$'`);
 
@@ -63,21 +63,24 @@ const passwordPrompt = () => 'given';
 }
 
 describe('the small size', { skip: await skipWithoutCluster(), timeout: 1_800_000 }, () => {
-  const started = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cluster: Cluster;
   let site: Site;
   before(async () => {
-    cluster = started.use(await startCluster());
-    site = started.use(await openSite(cluster, 'small'));
+    cluster = resources.use(await startCluster());
+    site = resources.use(await openSite(cluster, 'small'));
   });
-  after(() => started.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('serves a pillar without a crash, under a quota on limits', async (t) => {
-    await site.describeAs({ ...smallFor(site), tls_rotator: { source_namespaces: [site.namespace] } });
+    await site.describeAs({
+      ...buildSmallConfig(site),
+      tls_rotator: { source_namespaces: [site.namespace] },
+    });
     await site.run('kubectl create quota limits --hard limits.memory=100Gi; colonnade deploy files out');
     const startMs = performance.now();
-    const report = (what: string) =>
-      t.diagnostic(`${what} after ${Math.round((performance.now() - startMs) / 1000)} s`);
+    const report = (milestone: string) =>
+      t.diagnostic(`${milestone} after ${Math.round((performance.now() - startMs) / 1000)} s`);
     await site.run(`kubectl apply -k out\n${await quoteManual(site, /^kubectl -n colonnade wait .*/gmu)}`);
     report('ready');
     await site.login();
@@ -119,7 +122,7 @@ spec:
 END`);
     const forward = await quoteManual(site, /^kubectl -n colonnade port-forward [^&]*/gmu);
     const variables = await quoteManual(site, /^export COLONNADE_NATS_.*/gmu);
-    const tls = (words: string) => site.until(withForward(forward, `${variables}\ncolonnade tls ${words}`));
+    const tls = (args: string) => site.until(withForward(forward, `${variables}\ncolonnade tls ${args}`));
     // A paused object's plan is blocked, which has its own exit code.
     assert.match(await tls('plan common-tls || [ $? = 8 ]'), /small-ingress/u);
     await site.run(`kubectl patch ingresstls common-tls --type merge -p '{"spec": {"paused": false}}'`);
@@ -146,7 +149,7 @@ END`);
   test('the added hook-runner takes over, and a backup saves its folder and keeps the counts', async () => {
     const pid = /"pid":(\d+)/u.exec(await site.run('kubectl logs hook-runner-0'))?.[1];
     await site.run(`kubectl exec hook-runner-0 -- sh -c 'kill -STOP ${pid}'`);
-    await untilLeads(site, 'hook-runner-1');
+    await waitUntilLeader(site, 'hook-runner-1');
     await site.run(`kubectl exec hook-runner-0 -- sh -c 'kill -CONT ${pid}'`);
     assert.match(await site.run('colonnade backup create saved 2>&1'), /hook-runner-1\S+ copying/u);
     assert.equal(
@@ -163,7 +166,7 @@ kubectl wait --for=delete pod/crypto-kms-0 --timeout=5m
 kubectl scale ${SCALABLE} --replicas=1`);
     await site.untilReady();
     assert.equal(await readClaim(), claim);
-    await untilLeads(site, 'hook-runner-0');
+    await waitUntilLeader(site, 'hook-runner-0');
     await untilPillar(site);
     await site.until('colonnade health');
   });
@@ -172,38 +175,40 @@ kubectl scale ${SCALABLE} --replicas=1`);
     skip: skipWithoutGo(),
   }, async (t) => {
     await using _metrics = await startMetricsServer(cluster);
-    const untilPods = (workload: string, count: string) =>
+    const waitForReplicas = (workload: string, count: string) =>
       site.until(`kubectl get ${workload} -o jsonpath={.spec.replicas} | grep -x '${count}'`);
     await site.until('kubectl wait --for=condition=ScalingActive hpa --all');
     await underSalt(site, t, async () => {
       for (const workload of AUTOSCALED) {
-        await untilPods(workload, '1');
+        await waitForReplicas(workload, '1');
         const name = path.basename(workload);
         const pod = (await site.run(`kubectl get pods -l app.kubernetes.io/name=${name} -o name`)).trim();
         const flag = `${SCRATCH_DIR}/busy`;
         await site.run(
           `kubectl exec ${pod} -- sh -c ': >${flag}; while [ -e ${flag} ]; do :; done >/dev/null 2>&1 &'`,
         );
-        await untilPods(workload, '[23]');
+        await waitForReplicas(workload, '[23]');
         await site.run(`kubectl exec ${pod} -- rm ${flag}`);
         await site.untilReady();
       }
       // By default, Kubernetes waits five minutes before it removes a pod.
-      const soon = JSON.stringify({ spec: { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } } });
-      await site.run(`kubectl patch $(kubectl get hpa -o name) -p '${soon}'`);
-      for (const workload of AUTOSCALED) await untilPods(workload, '1');
+      const fastScaleDownPatch = JSON.stringify({
+        spec: { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } },
+      });
+      await site.run(`kubectl patch $(kubectl get hpa -o name) -p '${fastScaleDownPatch}'`);
+      for (const workload of AUTOSCALED) await waitForReplicas(workload, '1');
     });
   });
 
   test('moves to an outside MongoDB through a restore, but not in place', async () => {
     const host = 'db.moved-ingress.svc.cluster.local';
     const mongodb = `mongodb://${host}/estate?replicaSet=rs0`;
-    await site.describeAs({ ...smallFor(site), mongodb });
+    await site.describeAs({ ...buildSmallConfig(site), mongodb });
     assert.match((await site.attempt('colonnade deploy files out')).stderr, /into a new namespace/u);
     await site.run('kubectl delete deployments,statefulsets --all --wait=false');
 
     await using moved = await openSite(cluster, 'moved');
-    await moved.describeAs({ ...smallFor(moved), mongodb });
+    await moved.describeAs({ ...buildSmallConfig(moved), mongodb });
     await moved.run(`cp -a '${site.at('secrets')}' '${site.at('saved')}' .
 rm secrets/mongodb-admin secrets/mongodb-pillar-*
 kubectl create quota limits --hard limits.memory=100Gi`);

@@ -12,17 +12,17 @@ import { buildColonnade } from './image.ts';
 import { untilPillar } from './salt.ts';
 import { openSite, PASSWORD, type Site } from './site.ts';
 
-const NEXT = '99.0.0';
+const NEXT_VERSION = '99.0.0';
 
 const countCopies = async ({ run }: Site, keyFile: string) =>
   Number(await run(`kubectl get secrets -o yaml | grep -cF ": $(tr -d '\\n' <${keyFile} | base64)" || true`));
 
 /** Applies the files of a clone that lacks the secrets folder, and waits until a MongoDB pod has refused them. */
 async function applyWrongFiles(site: Site, pod: string): Promise<void> {
-  const told = await site.run(
+  const output = await site.run(
     'mkdir clone; cp colonnade.yaml clone; cd clone; colonnade deploy files out 2>&1',
   );
-  assert.match(told, /new installation/u);
+  assert.match(output, /new installation/u);
   await site.run('kubectl apply -k clone/out');
   await site.until(`kubectl logs ${pod} | grep 'another installation'`);
   assert.notEqual(await countCopies(site, 'secrets/root-key'), 0);
@@ -33,7 +33,7 @@ async function loadNextRelease(cluster: Cluster, site: Site): Promise<string> {
   const build = await buildColonnade(checkout, await mkdtemp(site.at('next-')));
   await shIn(
     build.release,
-    `sed -i 's/"${VERSION}"/"${NEXT}"/g' package.json lib/*.js; rm -f lib/*.compiled`,
+    `sed -i 's/"${VERSION}"/"${NEXT_VERSION}"/g' package.json lib/*.js; rm -f lib/*.compiled`,
   );
   const name = `${build.name}-next`;
   await cluster.loadImage({ ...build, name });
@@ -72,15 +72,15 @@ describe('applying files', { skip: await skipWithoutCluster(), timeout: 3_600_00
 echo '${JSON.stringify({ resources: ['out/gitops'], images })}' >synced/kustomization.yaml
 kubectl apply -k synced`);
       await site.untilReady();
-      const moments: string[] = [];
+      const timestamps: string[] = [];
       for (const label of ['component=provision', ...SERVICES.map((name) => `name=${name}`)]) {
         const logs = `kubectl logs --timestamps --tail=-1 -l app.kubernetes.io/${label}`;
-        moments.push(
+        timestamps.push(
           await site.run(`${logs} | grep -E '"ready"|is complete' | cut -c -23 | sort | tail -n 1 | grep .`),
         );
       }
-      t.diagnostic(moments.map((one) => one.trim()).join(', '));
-      assert.deepEqual(moments, moments.toSorted());
+      t.diagnostic(timestamps.map((timestamp) => timestamp.trim()).join(', '));
+      assert.deepEqual(timestamps, timestamps.toSorted());
       await untilPillar(site);
     });
 
@@ -92,10 +92,10 @@ kubectl apply -k synced`);
     });
 
     await t.test('keeps no copy of a rotated root key', async () => {
-      const told = await site.run(`(cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key)
+      const output = await site.run(`(cd secrets; mv root-key old-root-key; openssl rand -base64 32 >root-key)
 colonnade deploy files out 2>&1`);
       await site.apply();
-      await site.run(`${/kubectl .*/u.exec(told)?.[0]}; mv secrets/old-root-key .`);
+      await site.run(`${/kubectl .*/u.exec(output)?.[0]}; mv secrets/old-root-key .`);
       await site.apply();
       assert.equal(await countCopies(site, 'old-root-key'), 0);
       // The wrong files have left their own key behind.
@@ -110,15 +110,15 @@ colonnade deploy files out 2>&1`);
     await site.apply();
     await site.login();
     await site.until(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);
-    const untilDecrypted = () => site.until(`colonnade pillar reveal password --root | grep ${PASSWORD}`);
+    const waitUntilDecrypted = () => site.until(`colonnade pillar reveal password --root | grep ${PASSWORD}`);
     await site.useRelease();
     await site.describeAs();
     await applyWrongFiles(site, 'mongodb-2');
-    await untilDecrypted();
+    await waitUntilDecrypted();
     // Without their majorities, the rollouts must still get past the first pod.
     await site.run('kubectl delete pod mongodb-1 nats-1');
     await site.until("kubectl logs mongodb-1 | grep 'another installation'");
     await site.apply();
-    await untilDecrypted();
+    await waitUntilDecrypted();
   });
 });

@@ -41,10 +41,14 @@ async function buildWithoutRelease(dockerfile: string): Promise<string> {
   const bases = await buildBases();
   const key = hash('sha256', WITHOUT_RELEASE + bases + (await readFile(dockerfile, 'utf8'))).slice(0, 16);
   const dir = path.join(toolsCache(process.env), `image-root-${key}`);
-  await installOnce(dir, async (partial) => {
+  await installOnce(dir, async (partialDir) => {
     console.error('colonnade: building the Dockerfile ...');
-    await using work = await tempDir('build');
-    await runWithPodman(WITHOUT_RELEASE, work.path, { BASES: bases, DOCKERFILE: dockerfile, OUT: partial });
+    await using workDir = await tempDir('build');
+    await runWithPodman(WITHOUT_RELEASE, workDir.path, {
+      BASES: bases,
+      DOCKERFILE: dockerfile,
+      OUT: partialDir,
+    });
   });
   return dir;
 }

@@ -4,7 +4,7 @@ import { makeAuthority } from '../../support/certificates.ts';
 import type { Operator } from '../operator.ts';
 
 /** The Service doesn't exist yet when HAProxy starts, so HAProxy looks for it until it does. */
-const configFor = (namespace: string): string => `global
+const renderHaproxyConfig = (namespace: string): string => `global
   maxconn 200
   nbthread 1
 resolvers cluster
@@ -20,7 +20,7 @@ listen api
   server api pillar-api.${namespace}.svc.cluster.local:8080 resolvers cluster resolve-prefer ipv4 init-addr none
 `;
 
-const manifestsFor = (address: string): string => `apiVersion: v1
+const renderManifests = (address: string): string => `apiVersion: v1
 kind: Service
 metadata: {name: ingress}
 spec:
@@ -46,16 +46,16 @@ spec:
  * certificate goes to `ingress/ca.crt` in the operator's folder.
  */
 export async function startIngress({ at, run }: Operator, namespace: string, address: string): Promise<void> {
-  const own = `${namespace}-ingress`;
+  const ingressNamespace = `${namespace}-ingress`;
   await run(
-    `mkdir ingress; kubectl create namespace ${own}; kubectl label namespace ${own} colonnade/client=true`,
+    `mkdir ingress; kubectl create namespace ${ingressNamespace}; kubectl label namespace ${ingressNamespace} colonnade/client=true`,
   );
   const authority = await makeAuthority(at('ingress'), 'ca');
   const { certFile, keyFile } = await authority.issue('site', ['DNS:pillars.example']);
-  await writeFile(at('ingress/haproxy.cfg'), configFor(namespace));
-  await writeFile(at('ingress/all.yaml'), manifestsFor(address));
+  await writeFile(at('ingress/haproxy.cfg'), renderHaproxyConfig(namespace));
+  await writeFile(at('ingress/all.yaml'), renderManifests(address));
   await run(`cd ingress; cat '${certFile}' '${keyFile}' >site.pem
-kubectl -n ${own} create secret generic ingress --from-file haproxy.cfg --from-file site.pem
-kubectl -n ${own} wait --for=create --timeout=2m serviceaccount/default
-kubectl -n ${own} create -f all.yaml`);
+kubectl -n ${ingressNamespace} create secret generic ingress --from-file haproxy.cfg --from-file site.pem
+kubectl -n ${ingressNamespace} wait --for=create --timeout=2m serviceaccount/default
+kubectl -n ${ingressNamespace} create -f all.yaml`);
 }

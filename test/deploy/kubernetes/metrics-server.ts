@@ -31,9 +31,11 @@ spec:
 export async function startMetricsServer({ root, sh }: Cluster): Promise<AsyncDisposable> {
   const program = await buildGo(path.join(import.meta.dirname, NAME), `sigs.k8s.io/${NAME}/cmd/${NAME}`);
   await copyFile(program, path.join(root, NAME));
-  const logins = ['', 'authentication-', 'authorization-'].map((use) => `--${use}kubeconfig ${KUBECONFIG}`);
+  const kubeconfigFlags = ['', 'authentication-', 'authorization-'].map(
+    (prefix) => `--${prefix}kubeconfig ${KUBECONFIG}`,
+  );
   const kubectl = (verb: string) => sh(`echo '${OBJECTS}' | ${KUBECTL} ${verb} -f -`);
-  await sh(`systemd-run --collect --unit ${NAME} /${NAME} ${logins.join(' ')} --secure-port ${PORT} \
+  await sh(`systemd-run --collect --unit ${NAME} /${NAME} ${kubeconfigFlags.join(' ')} --secure-port ${PORT} \
     --cert-dir /run/${NAME} --kubelet-insecure-tls --kubelet-preferred-address-types InternalIP --metric-resolution 15s`);
   await kubectl('apply');
   return {

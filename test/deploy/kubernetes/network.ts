@@ -10,7 +10,7 @@ export const POD_RANGE = '10.244.0.0/16';
 export const SERVICE_RANGE = '10.96.0.0/16';
 
 /** `ip netns exec` makes a mount namespace, so only the command sees these files. */
-const WITH_OWN_NAMES =
+const WITH_PRIVATE_DNS =
   'for file in hosts resolv.conf; do mount --bind "$0/$file" /etc/$file; done; exec "$@"';
 
 export type OutsideMachine = AsyncDisposable & {
@@ -39,8 +39,8 @@ async function addNamespace(name: string): Promise<AsyncDisposable> {
 
 /** Creates the node's network namespace, which is removed even if this process is killed. */
 export async function startNodeNetwork(namespace: string): Promise<AsyncDisposable> {
-  await using started = new AsyncDisposableStack();
-  started.use(await addNamespace(namespace));
+  await using setup = new AsyncDisposableStack();
+  setup.use(await addNamespace(namespace));
   await configure(
     namespace,
     'link add eth0 up type bridge',
@@ -49,7 +49,7 @@ export async function startNodeNetwork(namespace: string): Promise<AsyncDisposab
     // Like Calico, silently drop packets sent to a deleted pod.
     `route add blackhole ${POD_RANGE}`,
   );
-  return started.move();
+  return setup.move();
 }
 
 /**
@@ -58,13 +58,13 @@ export async function startNodeNetwork(namespace: string): Promise<AsyncDisposab
  * @param node the node's network namespace
  */
 export async function startOutsideMachine(dir: string, node: string): Promise<OutsideMachine> {
-  await using started = new AsyncDisposableStack();
+  await using setup = new AsyncDisposableStack();
   let number = 1;
   // A recursive mkdir returns nothing if the folder exists, so no two processes get the same number.
   while (!(await mkdir(path.join(dir, `outside-${number}`), { recursive: true }))) number += 1;
   const [etc, namespace] = [path.join(dir, `outside-${number}`), `${node}-${number}`];
   const [link, subnet, address] = [`out${number}`, `10.200.${number}`, `198.51.100.${number}`];
-  started.use(await addNamespace(namespace));
+  setup.use(await addNamespace(namespace));
   await configure(
     node,
     `link add ${link} up type veth peer name eth0 netns ${namespace}`,
@@ -81,9 +81,9 @@ export async function startOutsideMachine(dir: string, node: string): Promise<Ou
   const hosts = `127.0.0.1 localhost\n${address} pillars.example bridge.example exchange.example\n`;
   await writeFile(path.join(etc, 'hosts'), hosts);
   await writeFile(path.join(etc, 'resolv.conf'), '');
-  const kept = started.move();
+  const resources = setup.move();
   return {
-    enter: ['ip', 'netns', 'exec', namespace, 'sh', '-ec', WITH_OWN_NAMES, etc],
+    enter: ['ip', 'netns', 'exec', namespace, 'sh', '-ec', WITH_PRIVATE_DNS, etc],
     address,
     range: `${subnet}.2/32`,
     stranger: `${subnet}.3`,
@@ -91,6 +91,6 @@ export async function startOutsideMachine(dir: string, node: string): Promise<Ou
       await configure(namespace, `route replace ${POD_RANGE} via ${subnet}.1`);
       await writeFile(path.join(etc, 'resolv.conf'), `nameserver ${NODE_ADDRESS}\nsearch cluster.local\n`);
     },
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }

@@ -44,8 +44,8 @@ export type NodeAccess = Site & {
   root: string;
 };
 
-/** Starts the node, with its files in `dir`. Disposing of `started` removes it. */
-export async function startNode(dir: string, started: AsyncDisposableStack): Promise<NodeAccess> {
+/** Starts the node, with its files in `dir`. Disposing of `resources` removes it. */
+export async function startNode(dir: string, resources: AsyncDisposableStack): Promise<NodeAccess> {
   const programs = await installPrograms();
   const site = await prepareSite(dir, programs, await buildStandIns(programs));
   const namespace = `ck${process.pid.toString(36)}`;
@@ -55,26 +55,26 @@ export async function startNode(dir: string, started: AsyncDisposableStack): Pro
     [await unpackNftables(), '/opt/nftables'],
     [import.meta.dirname, '/opt/cluster'],
   ] as const;
-  started.use(await startNodeNetwork(namespace));
-  const place = { name: 'node', address: NODE_ADDRESS, namespace, plugin: PLUGIN, mounts };
-  const node = started.use(await bootNode(site, place));
+  resources.use(await startNodeNetwork(namespace));
+  const nodeOptions = { name: 'node', address: NODE_ADDRESS, namespace, plugin: PLUGIN, mounts };
+  const node = resources.use(await bootNode(site, nodeOptions));
   await runKubeadm(node, { ...CONTROL_PLANE, first: node });
-  const isReady = `${KUBECTL} wait --for=condition=Ready node/node || { journalctl -n 4 -u kubelet; false; }`;
-  await waitFor('the node', () => node.sh(isReady), { limitMs: 300_000, everyMs: 2000 });
+  const readyCommand = `${KUBECTL} wait --for=condition=Ready node/node || { journalctl -n 4 -u kubelet; false; }`;
+  await waitFor('the node', () => node.sh(readyCommand), { limitMs: 300_000, everyMs: 2000 });
   await node.sh(`sh /opt/cluster/add-ons.sh ${NODE_ADDRESS} ${POD_RANGE}`);
-  await startControllers(node, namespace, started);
+  await startControllers(node, namespace, resources);
   return { ...site, namespace, root: node.file('/') };
 }
 
 async function startControllers(
   node: KubeadmNode,
   namespace: string,
-  started: AsyncDisposableStack,
+  resources: AsyncDisposableStack,
 ): Promise<void> {
   const [socket, rules] = [node.file('/api.sock'), node.file('/policies.nft')];
   await node.sh(`systemd-run ${KUBECTL} proxy --unix-socket /api.sock`);
   await waitFor('kubectl proxy', () => existsSync(socket));
-  const api = started.use(connectToApi(socket));
+  const api = resources.use(connectToApi(socket));
   const nft = path.join(await unpackNftables(), 'bin/nft');
   provideVolumes(api, node);
   provideAddresses(api);
@@ -86,6 +86,6 @@ async function startControllers(
 
 async function unpackNftables(): Promise<string> {
   const dir = path.join(toolsCache(process.env), `nftables-debian-${process.arch}`);
-  await installOnce(dir, (partial) => installDebian('nft', ['nftables'], partial, process.env));
+  await installOnce(dir, (partialDir) => installDebian('nft', ['nftables'], partialDir, process.env));
   return dir;
 }

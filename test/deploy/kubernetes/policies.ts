@@ -29,77 +29,85 @@ export function enforcePolicies(api: Api, load: (rules: string) => Promise<unkno
   const pods = api.watch<Pod>('/api/v1/pods', update);
   const namespaces = api.watch('/api/v1/namespaces', update);
   const policies = api.watch<Policy>('/apis/networking.k8s.io/v1/networkpolicies', update);
-  let loaded = '';
-  let last = Promise.resolve();
+  let loadedRules = '';
+  let lastReload = Promise.resolve();
 
   async function reload(): Promise<void> {
-    const rules = tableOf({
+    const rules = renderNftTable({
       pods: [...pods.values()].filter(({ spec, status }) => status.podIP && !spec.hostNetwork),
       namespaces: [...namespaces.values()],
       policies: [...policies.values()].filter(({ spec }) => spec.policyTypes.includes('Ingress')),
     });
-    if (rules !== loaded) await load(rules);
-    loaded = rules;
+    if (rules !== loadedRules) await load(rules);
+    loadedRules = rules;
   }
 
   function update(): Promise<void> {
-    last = last.then(reload, reload);
-    return last;
+    lastReload = lastReload.then(reload, reload);
+    return lastReload;
   }
 }
 
-function tableOf(state: State): string {
+function renderNftTable(state: State): string {
   // A real plugin learns a pod's address before the pod starts. We learn it later, and let the pod pass until then.
-  const unknown = setOf(state.pods).map((known) => `ip saddr ${POD_RANGE} ip saddr != ${known} accept`);
+  const unknownPodRules = formatAddressSet(state.pods).map(
+    (knownAddresses) => `ip saddr ${POD_RANGE} ip saddr != ${knownAddresses} accept`,
+  );
   return `table ip policies
 delete table ip policies
 table ip policies {
 chain forward {
 type filter hook forward priority 0
 ct state established,related accept
-${[...unknown, ...state.pods.flatMap((pod) => rulesFor(pod, state))].join('\n')}
+${[...unknownPodRules, ...state.pods.flatMap((pod) => buildPodRules(pod, state))].join('\n')}
 }
 }\n`;
 }
 
-function rulesFor(pod: Pod, state: State): string[] {
+function buildPodRules(pod: Pod, state: State): string[] {
   const policies = state.policies.filter(
     ({ metadata, spec }) => metadata.namespace === pod.metadata.namespace && matches(pod, spec.podSelector),
   );
   if (policies.length === 0) return [];
-  const allowed = policies
+  const acceptRules = policies
     .flatMap(({ spec }) => spec.ingress ?? [])
     .flatMap(({ from, ports }) => {
-      const sources = from?.flatMap((peer) => sourcesOf(peer, pod, state)) ?? [''];
-      const targets = ports?.flatMap((port) => portsOf(port, pod)) ?? [''];
+      const sources = from?.flatMap((peer) => buildSourceMatches(peer, pod, state)) ?? [''];
+      const targets = ports?.flatMap((port) => buildPortMatches(port, pod)) ?? [''];
       return sources.flatMap((source) => targets.map((target) => `${source} ${target} accept`));
     });
-  return [...allowed, 'drop'].map((rule) => `ip daddr ${pod.status.podIP} ${rule}`);
+  return [...acceptRules, 'drop'].map((rule) => `ip daddr ${pod.status.podIP} ${rule}`);
 }
 
-function sourcesOf({ ipBlock, podSelector, namespaceSelector }: Peer, target: Pod, state: State): string[] {
+function buildSourceMatches(
+  { ipBlock, podSelector, namespaceSelector }: Peer,
+  target: Pod,
+  state: State,
+): string[] {
   if (ipBlock) {
     const exceptions = (ipBlock.except ?? []).map((range) => `ip saddr != ${range}`).join(' ');
     return ipBlock.cidr.includes(':') ? [] : [`${KEEPS_SOURCE} ip saddr ${ipBlock.cidr} ${exceptions}`];
   }
   const namespaces = namespaceSelector
-    ? state.namespaces.filter((one) => matches(one, namespaceSelector)).map(({ metadata }) => metadata.name)
+    ? state.namespaces
+        .filter((namespace) => matches(namespace, namespaceSelector))
+        .map(({ metadata }) => metadata.name)
     : [target.metadata.namespace];
   const pods = state.pods.filter(
     (pod) => namespaces.includes(pod.metadata.namespace) && matches(pod, podSelector),
   );
-  return setOf(pods).map((addresses) => `ip saddr ${addresses}`);
+  return formatAddressSet(pods).map((addresses) => `ip saddr ${addresses}`);
 }
 
-function portsOf({ protocol, port, endPort }: Port, { spec }: Pod): string[] {
+function buildPortMatches({ protocol, port, endPort }: Port, { spec }: Pod): string[] {
   const match = `${protocol.toLowerCase()} dport`;
   if (typeof port !== 'string') return [`${match} ${port ?? '1-65535'}${endPort ? `-${endPort}` : ''}`];
-  const named = spec.containers.flatMap(({ ports = [] }) => ports).filter(({ name }) => name === port);
-  return named.map(({ containerPort }) => `${match} ${containerPort}`);
+  const namedPorts = spec.containers.flatMap(({ ports = [] }) => ports).filter(({ name }) => name === port);
+  return namedPorts.map(({ containerPort }) => `${match} ${containerPort}`);
 }
 
 /** Returns the pods' addresses as one set, or nothing, because nftables has no empty sets. */
-const setOf = (pods: readonly Pod[]): string[] =>
+const formatAddressSet = (pods: readonly Pod[]): string[] =>
   pods.length > 0 ? [`{ ${pods.map(({ status }) => status.podIP).join(', ')} }`] : [];
 
 function matches({ metadata: { labels = {} } }: Resource, selector: Selector = {}): boolean {

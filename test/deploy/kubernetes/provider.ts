@@ -18,7 +18,7 @@ export const ADDRESS_LABEL = 'test/address';
 
 /** Gives each claim a `local` volume. A `hostPath` volume would ignore `fsGroup`. */
 export function provideVolumes(api: Api, node: KubeadmNode): void {
-  const onNode = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
+  const nodeSelector = { matchExpressions: [{ key: 'kubernetes.io/hostname', operator: 'Exists' }] };
   api.watch<Claim>('/api/v1/persistentvolumeclaims', async ({ metadata, spec }, type) => {
     const { name, namespace, uid } = metadata;
     const path = `${VOLUMES}/${uid}`;
@@ -34,7 +34,7 @@ export function provideVolumes(api: Api, node: KubeadmNode): void {
           capacity: spec.resources.requests,
           claimRef: { name, namespace, uid },
           local: { path },
-          nodeAffinity: { required: { nodeSelectorTerms: [onNode] } },
+          nodeAffinity: { required: { nodeSelectorTerms: [nodeSelector] } },
         },
       });
     }

@@ -4,7 +4,7 @@ import type { Operator } from '../operator.ts';
 
 export const PATIENTLY: WaitOptions = { limitMs: 420_000, everyMs: 3000 };
 
-const EXPLAIN = `kubectl get pods
+const DIAGNOSTICS_SCRIPT = `kubectl get pods
 kubectl events --types Warning | tail -n 15
 for pod in $(kubectl get pods --no-headers | awk '$2 ~ /^0/ { print $1 }'); do
   kubectl logs --prefix --all-containers --tail 6 $pod | cut -c -400
@@ -33,12 +33,16 @@ const isRolledOut = ({ metadata, spec, status }: Workload): boolean =>
  */
 export async function untilRolledOut({ run, attempt }: Operator): Promise<void> {
   async function check(): Promise<boolean> {
-    const all: Workload[] = JSON.parse(await run('kubectl get deployments,statefulsets -o json')).items;
-    const waiting = all.filter((one) => !isRolledOut(one)).map(({ metadata }) => metadata.name);
+    const workloads: Workload[] = JSON.parse(await run('kubectl get deployments,statefulsets -o json')).items;
+    const waiting = workloads
+      .filter((workload) => !isRolledOut(workload))
+      .map(({ metadata }) => metadata.name);
     assert.deepEqual(waiting, []);
-    return all.length > 0;
+    return workloads.length > 0;
   }
   await waitFor('the rollouts', check, PATIENTLY).catch(async (cause) => {
-    throw new Error(`the pods did not become ready:\n${(await attempt(EXPLAIN)).stdout}`, { cause });
+    throw new Error(`the pods did not become ready:\n${(await attempt(DIAGNOSTICS_SCRIPT)).stdout}`, {
+      cause,
+    });
   });
 }

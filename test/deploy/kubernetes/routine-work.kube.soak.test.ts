@@ -8,7 +8,15 @@ import { askSalt, underSalt } from './salt.ts';
 import { openSite, PASSWORD, type Site } from './site.ts';
 
 /** The parts that a request for a pillar depends on. */
-const ON_PATH = ['redis', 'mongodb', 'nats', 'gateway', 'pillar-merger', 'crypto-kms', 'sentinel'];
+const CRITICAL_PATH_PARTS = [
+  'redis',
+  'mongodb',
+  'nats',
+  'gateway',
+  'pillar-merger',
+  'crypto-kms',
+  'sentinel',
+];
 
 const IS_PRIMARY: Record<string, string> = {
   redis: `kubectl exec $pod -- sh -c '. /etc/colonnade/redis/functions; redis ROLE' | grep -qx master`,
@@ -24,11 +32,11 @@ describe('Salt outside a Kubernetes cluster', {
   skip: await skipWithoutCluster(),
   timeout: 2_700_000,
 }, () => {
-  const started = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cluster: Cluster;
   let site: Site;
 
-  const description = () => ({
+  const buildConfig = () => ({
     exchange: true,
     outside: {
       bridge: { address: 'bridge.example', allow: [site.range] },
@@ -57,11 +65,11 @@ describe('Salt outside a Kubernetes cluster', {
   }
 
   before(async () => {
-    cluster = started.use(await startCluster());
-    site = started.use(await openSite(cluster, 'routine'));
-    await site.install(description());
+    cluster = resources.use(await startCluster());
+    site = resources.use(await openSite(cluster, 'routine'));
+    await site.install(buildConfig());
   });
-  after(() => started.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test('the exchange admits only the allowed range', async () => {
     await site.until(greetExchange());
@@ -115,7 +123,7 @@ describe('Salt outside a Kubernetes cluster', {
   });
 
   test('evicting one pod of each part at once, including the primaries', async (t) => {
-    const pods = await Promise.all(ON_PATH.map(choosePod));
+    const pods = await Promise.all(CRITICAL_PATH_PARTS.map(choosePod));
     await underSalt(site, t, async () => {
       for (const pod of pods) await site.evict(pod);
       await site.until('! kubectl get pods | grep Terminating');
@@ -125,11 +133,11 @@ describe('Salt outside a Kubernetes cluster', {
 
   test('an upgrade to another image', async (t) => {
     await cluster.tagImage(site.image, 'colonnade:routine');
-    await site.describeAs({ ...description(), image: 'colonnade:routine' });
+    await site.describeAs({ ...buildConfig(), image: 'colonnade:routine' });
     await underSalt(site, t, site.apply);
   });
 
-  for (const part of ON_PATH) {
+  for (const part of CRITICAL_PATH_PARTS) {
     test(`killing ${part in IS_PRIMARY ? 'the primary' : 'a pod'} of ${part}`, async (t) => {
       const pod = await choosePod(part);
       await underSalt(site, t, () => kill(pod));

@@ -8,10 +8,10 @@ import { PATIENTLY } from './rollout.ts';
 import { PASSWORD, type Site } from './site.ts';
 
 /** Salt counts as steady once this many requests in a row have succeeded. */
-const STEADY = 5;
+const STEADY_STREAK = 5;
 
 /** `outageSeconds` is the longest time from a request that failed to the next good answer. */
-type Figures = { asked: number; failed: number; outageSeconds: number };
+type OutageStats = { asked: number; failed: number; outageSeconds: number };
 
 const startSalt = (site: Site, master?: string) =>
   startSaltRequests(site, master, { module_dirs: [path.join(site.release, 'infra/salt/colonnade_salt')] });
@@ -28,50 +28,50 @@ export async function underSalt(
   site: Site,
   t: Pick<TestContext, 'diagnostic'>,
   work: () => Promise<unknown>,
-): Promise<Figures> {
-  const { answers, stop } = await startSalt(site);
+): Promise<OutageStats> {
+  const { answers: results, stop } = await startSalt(site);
   await using cleanup = new AsyncDisposableStack();
   cleanup.defer(stop);
-  await untilSteady(answers);
-  const first = answers.length;
+  await waitUntilSteady(results);
+  const first = results.length;
   try {
     await work();
-    await untilSteady(answers);
+    await waitUntilSteady(results);
     await stop();
   } finally {
-    for (const line of summarize(answers.slice(first))) t.diagnostic(line);
+    for (const line of summarize(results.slice(first))) t.diagnostic(line);
   }
-  return figuresOf(answers.slice(first));
+  return computeOutageStats(results.slice(first));
 }
 
-async function untilSteady(answers: readonly Answer[]): Promise<void> {
-  const first = answers.length;
+async function waitUntilSteady(results: readonly Answer[]): Promise<void> {
+  const first = results.length;
   function isSteady(): boolean {
-    const latest = answers.slice(first).slice(-STEADY);
+    const latest = results.slice(first).slice(-STEADY_STREAK);
     for (const { password, errors } of latest) assert.ok(password, String(errors));
-    return latest.length === STEADY;
+    return latest.length === STEADY_STREAK;
   }
   await waitFor('steady answers for Salt', isSteady, { limitMs: 180_000 });
 }
 
-function figuresOf(answers: readonly Answer[]): Figures {
-  const failures = answers.filter(({ password }) => password === null);
+function computeOutageStats(results: readonly Answer[]): OutageStats {
+  const failures = results.filter(({ password }) => password === null);
   const outagesMs = failures.map(({ askedMs, atMs }) => {
-    const recovery = answers.find((one) => one.askedMs > askedMs && one.password !== null);
+    const recovery = results.find((result) => result.askedMs > askedMs && result.password !== null);
     return (recovery?.atMs ?? atMs) - askedMs;
   });
   return {
-    asked: answers.length,
+    asked: results.length,
     failed: failures.length,
     outageSeconds: Math.ceil(Math.max(0, ...outagesMs) / 1000),
   };
 }
 
-function summarize(answers: readonly Answer[]): string[] {
-  const { asked, failed, outageSeconds } = figuresOf(answers);
+function summarize(results: readonly Answer[]): string[] {
+  const { asked, failed, outageSeconds } = computeOutageStats(results);
   return [
     `${failed} of Salt's ${asked} requests failed, and the longest outage was ${outageSeconds} s`,
-    ...answers
+    ...results
       .filter(({ password }) => password === null)
       .map(({ askedMs, errors }) => `${new Date(askedMs).toISOString()} ${errors}`),
   ];

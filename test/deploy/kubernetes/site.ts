@@ -29,7 +29,7 @@ export type Site = Operator &
     /** Switches the CLI, the Salt module and `image` to a released commit, or else back to the checkout. */
     useRelease(commit?: string): Promise<void>;
     /** Writes colonnade.yaml. */
-    describeAs(changes?: object): Promise<void>;
+    describeAs(overrides?: object): Promise<void>;
     /** Writes and applies the manifests, and waits for the rollouts. */
     apply(): Promise<void>;
     untilReady(): Promise<void>;
@@ -39,22 +39,22 @@ export type Site = Operator &
     until(line: string): Promise<string>;
     login(): Promise<void>;
     /** Installs, logs in, stores `PASSWORD` and adds the master `salt-east`, whose user may reach Redis a little later. */
-    install(changes?: object): Promise<void>;
+    install(overrides?: object): Promise<void>;
     /** Lets the outside machine resolve and reach the Redis and Sentinel pods, which masters need without `outside`. */
     reachPods(): Promise<void>;
   };
 
 /** Prepares an empty namespace with an ingress, and loads the image. Disposal deletes the namespace. */
 export async function openSite(cluster: Cluster, namespace: string, commit?: string): Promise<Site> {
-  await using started = new AsyncDisposableStack();
-  const machine = started.use(await cluster.addOutsideMachine());
+  await using setup = new AsyncDisposableStack();
+  const machine = setup.use(await cluster.addOutsideMachine());
   const { address, range, stranger } = machine;
-  const operator = started.use(await createOperator(machine.enter));
+  const operator = setup.use(await createOperator(machine.enter));
   const version = await loadVersion(cluster, operator, commit);
   await createNamespace(cluster, operator, namespace, address);
-  started.defer(() => deleteNamespace(operator, namespace));
+  setup.defer(() => deleteNamespace(operator, namespace));
   await startIngress(operator, namespace, address);
-  const kept = started.move();
+  const resources = setup.move();
   const site: Site = {
     ...operator,
     ...version,
@@ -63,14 +63,15 @@ export async function openSite(cluster: Cluster, namespace: string, commit?: str
     range,
     stranger,
     url: 'https://pillars.example',
-    useRelease: async (other) => void Object.assign(site, await loadVersion(cluster, operator, other)),
-    describeAs: (changes) =>
+    useRelease: async (otherCommit) =>
+      void Object.assign(site, await loadVersion(cluster, operator, otherCommit)),
+    describeAs: (overrides) =>
       site.describe({
         kubernetes: namespace,
         image: site.image,
         url: site.url,
         streams: STREAMS,
-        ...changes,
+        ...overrides,
       }),
     apply: () => site.run('colonnade deploy files out && kubectl apply -k out').then(site.untilReady),
     untilReady: () => untilRolledOut(operator),
@@ -81,9 +82,9 @@ export async function openSite(cluster: Cluster, namespace: string, commit?: str
     },
     until: async (line) => (await waitFor(line, async () => ({ out: await site.run(line) }), PATIENTLY)).out,
     login: async () => void (await site.until(`colonnade login --url ${site.url} <secrets/admin-token`)),
-    install: (changes) => install(site, changes),
+    install: (overrides) => install(site, overrides),
     reachPods: () => reachPods(operator, machine),
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
   return site;
 }
@@ -124,8 +125,8 @@ async function deleteNamespace({ run }: Operator, name: string): Promise<void> {
   );
 }
 
-async function install(site: Site, changes?: object): Promise<void> {
-  await site.describeAs(changes);
+async function install(site: Site, overrides?: object): Promise<void> {
+  await site.describeAs(overrides);
   await site.apply();
   await site.login();
   await site.until(`printf ${PASSWORD} | colonnade pillar create password --root --secret`);

@@ -61,16 +61,16 @@ export async function buildStandIns(programs: Programs): Promise<string> {
   };
   const key = hash('sha256', JSON.stringify([LAYERS, IMAGES, sources, programs])).slice(0, 16);
   const dir = path.join(toolsCache(process.env), `cluster-images-${key}`);
-  await installOnce(dir, async (partial) => {
+  await installOnce(dir, async (partialDir) => {
     console.error("colonnade: building the cluster's images ...");
-    await using work = await tempDir('stand-ins');
-    await runWithPodman(LAYERS, work.path, sources);
+    await using workDir = await tempDir('stand-ins');
+    await runWithPodman(LAYERS, workDir.path, sources);
     const servers = IMAGES.map(({ name, layers }) => ({
       names: [fullNameOf(name)],
-      layers: layers.map((layer) => path.join(work.path, layer)),
+      layers: layers.map((layer) => path.join(workDir.path, layer)),
       config: { Env: IMAGE_ENV },
     }));
-    await writeLayout(partial, [await prepareControlPlane(work.path, programs), ...servers]);
+    await writeLayout(partialDir, [await prepareControlPlane(workDir.path, programs), ...servers]);
   });
   return dir;
 }

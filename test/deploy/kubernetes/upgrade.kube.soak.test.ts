@@ -31,14 +31,14 @@ describe('an installation of 0.5.0 in Kubernetes', {
   skip: await skipWithoutCluster(),
   timeout: 3_000_000,
 }, () => {
-  const started = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   let cluster: Cluster;
   let site: Site;
   let overlay: string;
 
   before(async () => {
-    cluster = started.use(await startCluster());
-    site = started.use(await openSite(cluster, 'colonnade', RELEASE));
+    cluster = resources.use(await startCluster());
+    site = resources.use(await openSite(cluster, 'colonnade', RELEASE));
     overlay = await readExample('reference/deploy.md', 'A Kustomize overlay');
     // The upgrade script bypasses the overlay, so it never worked with the last patch, which sets an immutable field.
     await writeOverlay(site, overlay.slice(0, overlay.indexOf('  # Choose the storage class')));
@@ -52,7 +52,7 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
     await site.untilReady();
     await site.reachPods();
   });
-  after(() => started.disposeAsync());
+  after(() => resources.disposeAsync());
 
   test("that release's script upgrades it in place, while Salt asks with that release's module", async (t) => {
     const volumes = await site.run(VOLUMES);
@@ -80,7 +80,7 @@ colonnade service create billing; colonnade deploy master salt-east; ${APPLY_OVE
 
   test('its backup restores into a new namespace, with the secret, both audit logs and every copy of a stream', async (t) => {
     await underSalt(site, t, () => site.run('colonnade backup create monday'));
-    const moved = started.use(await openSite(cluster, 'restored'));
+    const moved = resources.use(await openSite(cluster, 'restored'));
     await site.run(`cp -a monday secrets '${moved.at('')}'`);
     await site[Symbol.asyncDispose]();
     await moved.describeAs({

@@ -4,8 +4,8 @@ import { jetstream } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 
 const { EXCHANGE: servers, SERVICE: user, KEY: pass } = process.env;
-const patient = { maxReconnectAttempts: -1, ignoreAuthErrorAbort: true, waitOnFirstConnect: true };
-const nats = await connect({ servers, user, pass, inboxPrefix: `_INBOX.${user}`, ...patient });
+const reconnectOptions = { maxReconnectAttempts: -1, ignoreAuthErrorAbort: true, waitOnFirstConnect: true };
+const nats = await connect({ servers, user, pass, inboxPrefix: `_INBOX.${user}`, ...reconnectOptions });
 const stream = jetstream(nats);
 /** @type {<T>(work: () => Promise<T>) => Promise<T>} */
 const retry = (work) =>

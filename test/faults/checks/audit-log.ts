@@ -6,7 +6,7 @@ import { waitFor } from '../../support/wait-for.ts';
 import { type History, violate } from '../history.ts';
 import { readAnchors, readStreamInfo } from './streams.ts';
 
-const DRAIN_LIMIT_MS = 60_000;
+const DRAIN_TIMEOUT_MS = 60_000;
 
 /**
  * Checks that every record the stream acknowledged is in the file exactly once. Each sequence number must appear in the
@@ -16,53 +16,55 @@ const DRAIN_LIMIT_MS = 60_000;
  */
 export async function checkAuditLog(
   history: History,
-  witness: NatsConnection,
+  observer: NatsConnection,
   logPath: string,
 ): Promise<number> {
-  const readState = async () => (await readStreamInfo(witness, AUDIT_STREAM)).state;
+  const readState = async () => (await readStreamInfo(observer, AUDIT_STREAM)).state;
   // Hooks from the last generations may still be producing records, so retry if any arrive during the check.
-  const look = async () => {
+  const checkIfDrained = async () => {
     const { messages, last_seq } = await readState();
     if (messages > 0) return undefined;
-    const found: History = { ...history, violations: [] };
-    const { fault } = await verifyLog(logPath, await readAnchors(witness));
-    if (fault !== undefined) violate(found, 'audit log', JSON.stringify(fault));
-    await checkJournal(found, logPath, last_seq);
-    const lines = await checkRecords(found, logPath);
-    return (await readState()).last_seq === last_seq ? { lines, violations: found.violations } : undefined;
+    const attemptHistory: History = { ...history, violations: [] };
+    const { fault } = await verifyLog(logPath, await readAnchors(observer));
+    if (fault !== undefined) violate(attemptHistory, 'audit log', JSON.stringify(fault));
+    await checkJournal(attemptHistory, logPath, last_seq);
+    const lines = await checkRecords(attemptHistory, logPath);
+    return (await readState()).last_seq === last_seq
+      ? { lines, violations: attemptHistory.violations }
+      : undefined;
   };
-  const { lines, violations } = await waitFor('AUDIT to be drained', look, { limitMs: DRAIN_LIMIT_MS }).catch(
-    (error: Error) => ({ lines: 0, violations: [{ kind: 'audit log', detail: error.message }] }),
-  );
+  const { lines, violations } = await waitFor('AUDIT to be drained', checkIfDrained, {
+    limitMs: DRAIN_TIMEOUT_MS,
+  }).catch((error: Error) => ({ lines: 0, violations: [{ kind: 'audit log', detail: error.message }] }));
   history.violations.push(...violations);
   return lines;
 }
 
 /** Returns the lines of each file, oldest first. A long run on a fast machine fills more than one. */
-async function readParts(logPath: string, kind: 'log' | 'journal'): Promise<string[][]> {
+async function readLogFiles(logPath: string, kind: 'log' | 'journal'): Promise<string[][]> {
   const files = (await listLogParts(logPath)).flatMap((part) => part[kind] ?? []);
   return await Promise.all(files.map(async (file) => (await readFile(file, 'utf8')).match(/[^\n]+/gu) ?? []));
 }
 
 /** Checks that the journal has every sequence number in the stream exactly once, with no gaps. */
 export async function checkJournal(history: History, logPath: string, lastSeq: number): Promise<void> {
-  const lines = (await readParts(logPath, 'journal')).flatMap(([_header, ...entries]) => entries);
+  const lines = (await readLogFiles(logPath, 'journal')).flatMap(([_header, ...entries]) => entries);
   let seq = 0;
   for (const line of lines) {
-    const [kind, at] = line.split(' ');
+    const [kind, entrySeq] = line.split(' ');
     // Skip a partial entry whose message continues on later lines, and a record that only starts a file.
-    if (kind === 'p' || Number(at) === 0) continue;
-    if (Number(at) !== seq + 1) violate(history, 'audit log', `sequence ${at} after ${seq}`);
-    seq = Number(at);
+    if (kind === 'p' || Number(entrySeq) === 0) continue;
+    if (Number(entrySeq) !== seq + 1) violate(history, 'audit log', `sequence ${entrySeq} after ${seq}`);
+    seq = Number(entrySeq);
   }
   if (seq !== lastSeq)
     violate(history, 'audit log', `the journal ends at ${seq}, but the stream ends at ${lastSeq}`);
 }
 
 /** A record waits up to this long for its acknowledgment, and may be resent this long after NATS is back. */
-const AROUND_MS = 10_000;
+const RESEND_WINDOW_MS = 10_000;
 
-type Line = {
+type AuditLine = {
   auditID: string;
   stage: string;
   requestURI: string;
@@ -73,21 +75,23 @@ type Line = {
 
 /** @returns the number of lines in the log */
 export async function checkRecords(history: History, logPath: string): Promise<number> {
-  const lines = (await readParts(logPath, 'log')).flat().map((line) => JSON.parse(line) as Line);
-  const times = new Map<string, number[]>();
+  const lines = (await readLogFiles(logPath, 'log')).flat().map((line) => JSON.parse(line) as AuditLine);
+  const timestampsByRecord = new Map<string, number[]>();
   for (const { auditID, stage, requestURI, requestReceivedTimestamp, stageTimestamp } of lines) {
     // crypto-kms records carry the ID of the original request, which may call crypto-kms twice.
     const record = `${auditID} ${stage} ${requestURI} ${requestReceivedTimestamp}`;
-    times.set(record, [...(times.get(record) ?? []), Date.parse(stageTimestamp)]);
+    timestampsByRecord.set(record, [...(timestampsByRecord.get(record) ?? []), Date.parse(stageTimestamp)]);
   }
-  for (const [record, at] of times) {
-    if (at.length > 1 && !wasForgotten(history, at))
-      violate(history, 'record twice', `${record}: ${at.length} times`);
+  for (const [record, timestamps] of timestampsByRecord) {
+    if (timestamps.length > 1 && !isNearNatsRestart(history, timestamps))
+      violate(history, 'record twice', `${record}: ${timestamps.length} times`);
   }
-  const known = new Set([...times.keys()].map((record) => record.split(' ').slice(0, 2).join(' ')));
-  for (const { auditId, stages: promised, what } of history.recorded) {
-    for (const stage of promised) {
-      if (!known.has(`${auditId} ${stage}`))
+  const loggedStages = new Set(
+    [...timestampsByRecord.keys()].map((record) => record.split(' ').slice(0, 2).join(' ')),
+  );
+  for (const { auditId, stages: promisedStages, what } of history.recorded) {
+    for (const stage of promisedStages) {
+      if (!loggedStages.has(`${auditId} ${stage}`))
         violate(history, 'lost record', `${stage} of ${what}, ${auditId}`);
     }
   }
@@ -96,7 +100,7 @@ export async function checkRecords(history: History, logPath: string): Promise<n
 }
 
 /** Checks that each pillar a master received has its own record, with the minion and the clock. */
-function checkMergeRecords(history: History, lines: readonly Line[]): void {
+function checkMergeRecords(history: History, lines: readonly AuditLine[]): void {
   const records = Map.groupBy(
     lines,
     (line) => `${line.requestURI} at clock ${line.annotations?.['colonnade/clock']}`,
@@ -112,7 +116,7 @@ function checkMergeRecords(history: History, lines: readonly Line[]): void {
  * Whether a NATS restart explains a duplicate. After a restart, NATS remembers only the IDs of messages that it still
  * holds, and AUDIT drops messages once they are in the file.
  */
-function wasForgotten({ natsEndedAtMs }: History, at: readonly number[]): boolean {
-  const [from, to] = [Math.min(...at) - AROUND_MS, Math.max(...at) + AROUND_MS];
+function isNearNatsRestart({ natsEndedAtMs }: History, timestamps: readonly number[]): boolean {
+  const [from, to] = [Math.min(...timestamps) - RESEND_WINDOW_MS, Math.max(...timestamps) + RESEND_WINDOW_MS];
   return natsEndedAtMs.some((ms) => ms >= from && ms <= to);
 }

@@ -10,7 +10,7 @@ import { readEvents, type StreamedEvent } from './streams.ts';
 import { readTruth, type Truth } from './truth.ts';
 import { checkEvents, checkWrites } from './writes.ts';
 
-const RELAY_LIMIT_MS = 30_000;
+const RELAY_TIMEOUT_MS = 30_000;
 
 /**
  * Checks a run against Colonnade's promises: acknowledged writes were stored, reads were correct, and no secret reached
@@ -22,7 +22,7 @@ export async function checkRun(
   history: History,
   { canary, report }: { canary: string; report: (text: string) => void },
 ): Promise<{ checked: Record<string, number>; truth: Truth; events: StreamedEvent[] }> {
-  const { events, truth } = await readAll(system, history);
+  const { events, truth } = await readFinalState(system, history);
   checkWrites(history, truth);
   checkMerges(history, truth);
   const checked: Record<string, number> = {
@@ -42,28 +42,34 @@ export async function checkRun(
  * Reads the events and the estate once the relay has published the last write. That may be a write that got no response
  * and is newer than every acknowledged one.
  */
-async function readAll(
+async function readFinalState(
   system: Observed,
   history: History,
 ): Promise<{ events: StreamedEvent[]; truth: Truth }> {
-  const acknowledged = history.operations.filter((o) => o.kind !== 'read').map((o) => o.tick ?? 0);
-  for (let last = Math.max(0, ...acknowledged); ; ) {
-    const events = await readEventsUpTo(last, system, history);
+  const acknowledgedTicks = history.operations
+    .filter((operation) => operation.kind !== 'read')
+    .map((operation) => operation.tick ?? 0);
+  for (let lastTick = Math.max(0, ...acknowledgedTicks); ; ) {
+    const events = await readEventsUpTo(lastTick, system, history);
     const truth = await readTruth(system.directApi, history, events);
-    const newest = Math.max(last, ...[...truth.values()].flat().map(({ tick }) => tick));
-    if (newest === last || newest <= (events.at(-1)?.tick ?? 0)) return { events, truth };
-    last = newest;
+    const newestTick = Math.max(lastTick, ...[...truth.values()].flat().map(({ tick }) => tick));
+    if (newestTick === lastTick || newestTick <= (events.at(-1)?.tick ?? 0)) return { events, truth };
+    lastTick = newestTick;
   }
 }
 
-async function readEventsUpTo(last: number, system: Observed, history: History): Promise<StreamedEvent[]> {
+async function readEventsUpTo(
+  lastTick: number,
+  system: Observed,
+  history: History,
+): Promise<StreamedEvent[]> {
   let events: StreamedEvent[] = [];
-  const complete = async () => {
+  const isComplete = async () => {
     events = await readEvents(system.witness);
-    return (events.at(-1)?.tick ?? 0) >= last;
+    return (events.at(-1)?.tick ?? 0) >= lastTick;
   };
-  await waitFor('the last event', complete, { limitMs: RELAY_LIMIT_MS, everyMs: 250 }).catch((error: Error) =>
-    violate(history, 'lost event', error.message),
+  await waitFor('the last event', isComplete, { limitMs: RELAY_TIMEOUT_MS, everyMs: 250 }).catch(
+    (error: Error) => violate(history, 'lost event', error.message),
   );
   return events;
 }

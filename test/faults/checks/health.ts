@@ -9,7 +9,7 @@ import { callTime, type HealthAnswer, type History, returnTime, violate } from '
 const POLL_MS = 5000;
 /** A client that has failed for this long must show up in `health`. */
 const SUSTAINED_US = 45_000_000;
-const CLEAR = { limitMs: 60_000, everyMs: 1000 };
+const CLEAR_WAIT = { limitMs: 60_000, everyMs: 1000 };
 /** A drop stays listed for an hour, so it says nothing about the present. */
 const DROP_CHECK = 'dropping';
 
@@ -23,7 +23,7 @@ export async function pollHealth(
 ): Promise<void> {
   const poll = async (api: HealthApi) => {
     while (!stop.aborted) {
-      history.health.push(await askHealth(api));
+      history.health.push(await sampleHealth(api));
       await delay(POLL_MS, undefined, { signal: stop }).catch(() => {});
     }
   };
@@ -34,11 +34,15 @@ export async function pollHealth(
 export async function untilHealthy(apis: readonly HealthApi[], history: History): Promise<void> {
   let remaining: string[] = [];
   const isClear = async () => {
-    remaining = (await Promise.all(apis.map(askHealth))).flatMap(({ problems }) => problems);
+    remaining = (await Promise.all(apis.map(sampleHealth))).flatMap(({ problems }) => problems);
     return remaining.length === 0;
   };
-  await waitFor('health to clear', isClear, CLEAR).catch(() =>
-    violate(history, 'stuck health', `${CLEAR.limitMs / 1000} s after recovery: ${remaining.join('; ')}`),
+  await waitFor('health to clear', isClear, CLEAR_WAIT).catch(() =>
+    violate(
+      history,
+      'stuck health',
+      `${CLEAR_WAIT.limitMs / 1000} s after recovery: ${remaining.join('; ')}`,
+    ),
   );
 }
 
@@ -47,28 +51,28 @@ export async function untilHealthy(apis: readonly HealthApi[], history: History)
  * @returns the number of sustained outages that had an answer to judge
  */
 export function checkHealth(history: History): number {
-  let judged = 0;
+  let checkedOutages = 0;
   for (const { client, from, to } of history.outages) {
-    const answers = history.health.filter(
-      (answer) => answer.call >= from + SUSTAINED_US && answer.return <= to,
+    const samples = history.health.filter(
+      (sample) => sample.call >= from + SUSTAINED_US && sample.return <= to,
     );
-    if (answers.length > 0) judged += 1;
-    const silent = answers.find(({ problems }) => problems.length === 0);
-    if (silent === undefined) continue;
-    const seconds = Math.round((silent.call - from) / 1e6);
+    if (samples.length > 0) checkedOutages += 1;
+    const silentSample = samples.find(({ problems }) => problems.length === 0);
+    if (silentSample === undefined) continue;
+    const seconds = Math.round((silentSample.call - from) / 1e6);
     violate(history, 'silent health', `no problem was listed after ${seconds} s of failures for ${client}`);
   }
-  return judged;
+  return checkedOutages;
 }
 
 /** An error counts as a problem, because nobody would mistake it for good health. */
-async function askHealth(api: HealthApi): Promise<HealthAnswer> {
+async function sampleHealth(api: HealthApi): Promise<HealthAnswer> {
   const call = callTime();
-  const answer = await api.send('GET', '/health').catch(() => undefined);
+  const response = await api.send('GET', '/health').catch(() => undefined);
   const times = { call, return: returnTime() };
-  if (answer?.status !== 200)
-    return { ...times, problems: [`GET /health: ${answer?.status ?? 'no answer'}`] };
-  const { problems } = toPlain(answer.value ?? null) as unknown as { problems: HealthProblem[] };
+  if (response?.status !== 200)
+    return { ...times, problems: [`GET /health: ${response?.status ?? 'no answer'}`] };
+  const { problems } = toPlain(response.value ?? null) as unknown as { problems: HealthProblem[] };
   const current = problems.filter(({ check }) => check !== DROP_CHECK);
   return { ...times, problems: current.map(({ title, detail }) => `${title} (${detail})`) };
 }

@@ -5,12 +5,12 @@ import { buildGo } from '../../support/go.ts';
 import { ABSENT, type History, type Operation, type ValueId, violate } from '../history.ts';
 import { startOf, type Truth, UNKNOWN_SECRET, type Version } from './truth.ts';
 
-type Checked = Pick<Operation, 'client' | 'kind' | 'expect' | 'value' | 'call' | 'return'> & {
+type CheckerOperation = Pick<Operation, 'client' | 'kind' | 'expect' | 'value' | 'call' | 'return'> & {
   outcome: 'ok' | 'refused' | 'maybe';
 };
-type Verdict = { key: string; result: 'ok' | 'illegal' | 'undecided'; stuck?: Checked };
+type CheckerResult = { key: string; result: 'ok' | 'illegal' | 'undecided'; stuck?: CheckerOperation };
 
-const LIMIT_MS = 60_000;
+const CHECKER_TIMEOUT_MS = 60_000;
 
 /** Builds the linearizability checker if necessary, and returns its path. */
 export function buildChecker(): Promise<string> {
@@ -23,56 +23,61 @@ export function buildChecker(): Promise<string> {
  * @returns the number of registers checked
  */
 export async function checkLinearizability(history: History, truth: Truth): Promise<number> {
-  const end = history.operations.concat().reduce((most, o) => Math.max(most, o.return), 0) + 1e9;
-  const byKey = new Map<string, Checked[]>();
-  const add = (key: string, operation: Checked | undefined) => {
+  const end =
+    history.operations.concat().reduce((latest, operation) => Math.max(latest, operation.return), 0) + 1e9;
+  const byKey = new Map<string, CheckerOperation[]>();
+  const add = (key: string, operation: CheckerOperation | undefined) => {
     if (operation === undefined) return;
     const list = byKey.get(key) ?? [];
     byKey.set(key, list);
     list.push(operation);
   };
   const seen = new Set(history.merges.flatMap(({ seen }) => [...seen.values()]));
-  for (const o of history.operations) add(o.key, settle(o, truth.get(o.key) ?? [], seen, end));
-  for (const { client, call, return: ended, seen } of history.merges) {
+  for (const operation of history.operations)
+    add(operation.key, resolveOutcome(operation, truth.get(operation.key) ?? [], seen, end));
+  for (const { client, call, return: returnedAt, seen } of history.merges) {
     for (const [key, value] of seen) {
-      add(key, { client, kind: 'read', expect: ABSENT, value, outcome: 'ok', call, return: ended });
+      add(key, { client, kind: 'read', expect: ABSENT, value, outcome: 'ok', call, return: returnedAt });
     }
   }
   const registers = [...byKey].map(([key, operations]) => ({ key, init: startOf(key), operations }));
-  for (const { key, result, stuck } of await ask(registers)) {
+  for (const { key, result, stuck } of await runChecker(registers)) {
     if (result === 'ok') continue;
-    const what = stuck === undefined ? '' : `; no valid order includes ${JSON.stringify(stuck)}`;
+    const detail = stuck === undefined ? '' : `; no valid order includes ${JSON.stringify(stuck)}`;
     violate(
       history,
       result === 'illegal' ? 'not linearizable' : 'linearizability undecided',
-      `${key}${what}`,
+      `${key}${detail}`,
     );
   }
   return registers.length;
 }
 
 /** Resolves an unknown outcome from the estate's stored versions, if they leave no doubt. */
-function settle(
+function resolveOutcome(
   operation: Operation,
   versions: readonly Version[],
   seen: ReadonlySet<ValueId>,
   end: number,
-): Checked | undefined {
-  const { client, kind, expect, value, outcome, call, return: ended, pid } = operation;
-  const settled = { client, kind, expect, value, call };
-  if (outcome === 'ok') return { ...settled, outcome, return: ended };
+): CheckerOperation | undefined {
+  const { client, kind, expect, value, outcome, call, return: returnedAt, pid } = operation;
+  const base = { client, kind, expect, value, call };
+  if (outcome === 'ok') return { ...base, outcome, return: returnedAt };
   if (kind === 'read' || (kind === 'set' && outcome === 'refused')) return undefined;
-  if (outcome === 'refused') return { ...settled, outcome, return: ended };
-  const maybe = { ...settled, outcome: 'maybe', return: end } as const;
-  if (kind === 'set') return versions.some(({ id }) => id === value) ? maybe : undefined;
-  if (value === ABSENT) return versions.some((v) => v.op === 'delete' && v.pid === pid) ? maybe : undefined;
-  if (seen.has(value) || versions.some(({ id }) => id === value)) return { ...maybe, outcome: 'ok' };
-  return versions.some(({ id }) => id === UNKNOWN_SECRET) ? maybe : undefined;
+  if (outcome === 'refused') return { ...base, outcome, return: returnedAt };
+  const uncertainWrite = { ...base, outcome: 'maybe', return: end } as const;
+  if (kind === 'set') return versions.some(({ id }) => id === value) ? uncertainWrite : undefined;
+  if (value === ABSENT)
+    return versions.some((version) => version.op === 'delete' && version.pid === pid)
+      ? uncertainWrite
+      : undefined;
+  if (seen.has(value) || versions.some(({ id }) => id === value)) return { ...uncertainWrite, outcome: 'ok' };
+  return versions.some(({ id }) => id === UNKNOWN_SECRET) ? uncertainWrite : undefined;
 }
 
-async function ask(registers: readonly unknown[]): Promise<Verdict[]> {
+async function runChecker(registers: readonly unknown[]): Promise<CheckerResult[]> {
   const child = spawn(await buildChecker(), { stdio: ['pipe', 'pipe', 'inherit'] });
-  child.stdin.end(JSON.stringify({ limitMs: LIMIT_MS, registers }));
-  const answer = await text(child.stdout);
-  return JSON.parse(answer) as Verdict[];
+  child.stdin.end(JSON.stringify({ limitMs: CHECKER_TIMEOUT_MS, registers }));
+  const output = await text(child.stdout);
+  return JSON.parse(output) as CheckerResult[];
 }

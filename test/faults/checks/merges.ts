@@ -3,24 +3,24 @@ import { startOf, type Truth, UNKNOWN_SECRET, type Version } from './truth.ts';
 
 /** Checks that every merged pillar is a complete snapshot of the estate, no older than the last acknowledged write. */
 export function checkMerges(history: History, truth: Truth): void {
-  for (const merge of history.merges) checkMoment(history, merge, truth);
+  for (const merge of history.merges) checkSnapshot(history, merge, truth);
   checkFreshness(history);
 }
 
-function checkMoment(history: History, merge: Merge, truth: Truth): void {
-  for (const [key, seen] of merge.seen) {
-    const was = stateAt(key, truth.get(key) ?? [], merge.clock);
-    if (was === seen || (was === UNKNOWN_SECRET && seen !== '')) continue;
-    const at = `at clock ${merge.clock}, ${(merge.call / 1e6).toFixed(3)} s`;
+function checkSnapshot(history: History, merge: Merge, truth: Truth): void {
+  for (const [key, actual] of merge.seen) {
+    const expected = getValueAtTick(key, truth.get(key) ?? [], merge.clock);
+    if (expected === actual || (expected === UNKNOWN_SECRET && actual !== '')) continue;
+    const timing = `at clock ${merge.clock}, ${(merge.call / 1e6).toFixed(3)} s`;
     violate(
       history,
       'stale or partial pillar',
-      `${merge.minion} ${at}: ${key} was "${was}", given "${seen}"`,
+      `${merge.minion} ${timing}: ${key} was "${expected}", given "${actual}"`,
     );
   }
 }
 
-function stateAt(key: string, versions: readonly Version[], tick: number): ValueId {
+function getValueAtTick(key: string, versions: readonly Version[], tick: number): ValueId {
   let state = startOf(key);
   for (const version of versions) {
     if (version.tick > tick) break;
@@ -34,16 +34,16 @@ function checkFreshness(history: History): void {
   const writes = history.operations
     .filter(({ kind, outcome, tick }) => kind !== 'read' && outcome === 'ok' && tick !== undefined)
     .sort((a, b) => a.return - b.return);
-  let [at, newest] = [0, 0];
+  let [index, newestTick] = [0, 0];
   for (const merge of [...history.merges].sort((a, b) => a.call - b.call)) {
-    for (; at < writes.length && (writes[at]?.return ?? 0) < merge.call; at++) {
-      newest = Math.max(newest, writes[at]?.tick ?? 0);
+    for (; index < writes.length && (writes[index]?.return ?? 0) < merge.call; index++) {
+      newestTick = Math.max(newestTick, writes[index]?.tick ?? 0);
     }
-    if (merge.clock >= newest) continue;
+    if (merge.clock >= newestTick) continue;
     violate(
       history,
       'stale pillar',
-      `${merge.minion}: clock ${merge.clock} after tick ${newest} was acknowledged`,
+      `${merge.minion}: clock ${merge.clock} after tick ${newestTick} was acknowledged`,
     );
   }
 }

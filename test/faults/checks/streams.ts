@@ -22,18 +22,18 @@ type StreamInfo = {
   state: { messages: number; first_seq: number; last_seq: number };
 };
 
-export async function readStreamInfo(witness: NatsConnection, stream: string): Promise<StreamInfo> {
-  return (await witness.request(`$JS.API.STREAM.INFO.${stream}`, '', { timeout: 5000 })).json<StreamInfo>();
+export async function readStreamInfo(observer: NatsConnection, stream: string): Promise<StreamInfo> {
+  return (await observer.request(`$JS.API.STREAM.INFO.${stream}`, '', { timeout: 5000 })).json<StreamInfo>();
 }
 
 /** Reads all the messages that a stream still holds, in order. */
-async function readStream(witness: NatsConnection, stream: string): Promise<Buffer[]> {
-  const { first_seq, last_seq } = (await readStreamInfo(witness, stream)).state;
+async function readStream(observer: NatsConnection, stream: string): Promise<Buffer[]> {
+  const { first_seq, last_seq } = (await readStreamInfo(observer, stream)).state;
   const messages: Buffer[] = [];
   for (let seq = first_seq; seq <= last_seq && seq > 0; seq++) {
     const query = JSON.stringify({ seq });
-    const answer = await witness.request(`$JS.API.STREAM.MSG.GET.${stream}`, query, { timeout: 5000 });
-    const { message, error } = answer.json<{
+    const reply = await observer.request(`$JS.API.STREAM.MSG.GET.${stream}`, query, { timeout: 5000 });
+    const { message, error } = reply.json<{
       message?: { data?: string };
       error?: { description: string };
     }>();
@@ -43,8 +43,8 @@ async function readStream(witness: NatsConnection, stream: string): Promise<Buff
   return messages;
 }
 
-export async function readEvents(witness: NatsConnection): Promise<StreamedEvent[]> {
-  return (await readStream(witness, EVENTS_STREAM)).flatMap((bytes) => {
+export async function readEvents(observer: NatsConnection): Promise<StreamedEvent[]> {
+  return (await readStream(observer, EVENTS_STREAM)).flatMap((bytes) => {
     const event = JSON.parse(bytes.toString('utf8')) as {
       id: string;
       type: string;
@@ -58,6 +58,6 @@ export async function readEvents(witness: NatsConnection): Promise<StreamedEvent
   });
 }
 
-export async function readAnchors(witness: NatsConnection): Promise<AuditAnchor[]> {
-  return (await readStream(witness, AUDIT_ANCHOR_STREAM)).map((bytes) => decode(zAuditAnchor, bytes));
+export async function readAnchors(observer: NatsConnection): Promise<AuditAnchor[]> {
+  return (await readStream(observer, AUDIT_ANCHOR_STREAM)).map((bytes) => decode(zAuditAnchor, bytes));
 }

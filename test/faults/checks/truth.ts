@@ -30,27 +30,27 @@ export async function readTruth(
   history: History,
   events: readonly StreamedEvent[],
 ): Promise<Truth> {
-  const keyOf = new Map(history.keyOf);
+  const keysByPid = new Map(history.keyOf);
   for (const { type, data } of events) {
-    const key = type.startsWith('pillar.') ? keyOfPlace(data.pillarenv, data.name) : undefined;
-    if (key !== undefined) keyOf.set(String(data.pid), key);
+    const key = type.startsWith('pillar.') ? findRegisterKey(data.pillarenv, data.name) : undefined;
+    if (key !== undefined) keysByPid.set(String(data.pid), key);
   }
-  for (const pillar of await listAll(api)) {
-    const key = keyOfPlace(pillar.pillarenv, pillar.name);
-    if (key !== undefined) keyOf.set(String(pillar.pid), key);
+  for (const pillar of await listPillars(api)) {
+    const key = findRegisterKey(pillar.pillarenv, pillar.name);
+    if (key !== undefined) keysByPid.set(String(pillar.pid), key);
   }
   const truth = new Map<string, Version[]>();
-  for (const [pid, key] of keyOf) {
+  for (const [pid, key] of keysByPid) {
     const versions = await readVersions(api, pid, history);
     truth.set(key, [...(truth.get(key) ?? []), ...versions]);
   }
-  truth.set(MEMBERSHIP, membershipOf(events));
+  truth.set(MEMBERSHIP, buildMembershipVersions(events));
   for (const versions of truth.values()) versions.sort((a, b) => a.tick - b.tick);
   return truth;
 }
 
 /** Returns the register for a pillar's environment and name, or undefined for pillars that never change. */
-function keyOfPlace(pillarenv: unknown, name: unknown): string | undefined {
+function findRegisterKey(pillarenv: unknown, name: unknown): string | undefined {
   const env = String(pillarenv);
   if (env === 'base') return `root ${name}`;
   const [, minion, master] = /^minion_id:(.+);master:(.+)$/u.exec(env) ?? [];
@@ -58,23 +58,23 @@ function keyOfPlace(pillarenv: unknown, name: unknown): string | undefined {
   return env.startsWith('collection:tree;') ? `tree ${name}` : undefined;
 }
 
-async function listAll(api: ApiClient): Promise<Record<string, Value>[]> {
-  const answer = await api.call('POST', '/pillars/list', fromPlain({ limit: 500 }));
-  return (answer.value as unknown as { items: Record<string, Value>[] }).items;
+async function listPillars(api: ApiClient): Promise<Record<string, Value>[]> {
+  const response = await api.call('POST', '/pillars/list', fromPlain({ limit: 500 }));
+  return (response.value as unknown as { items: Record<string, Value>[] }).items;
 }
 
-type ShownVersion = { op: 'create' | 'update' | 'delete'; value: Value; is_secret: boolean; clock: bigint };
+type ApiVersion = { op: 'create' | 'update' | 'delete'; value: Value; is_secret: boolean; clock: bigint };
 
 async function readVersions(api: ApiClient, pid: string, history: History): Promise<Version[]> {
   const versions: Version[] = [];
   for (let cursor = ''; ; ) {
     const query = cursor === '' ? '' : `&cursor=${encodeURIComponent(cursor)}`;
-    const answer = await api.call('GET', `/pillars/${pid}/versions?limit=500${query}`);
-    const page = answer.value as unknown as { items: ShownVersion[]; next_cursor: string | null };
+    const response = await api.call('GET', `/pillars/${pid}/versions?limit=500${query}`);
+    const page = response.value as unknown as { items: ApiVersion[]; next_cursor: string | null };
     for (const { op, value, is_secret, clock } of page.items) {
-      const written = is_secret ? (history.secretOf.get(pid) ?? UNKNOWN_SECRET) : readValue(value, undefined);
-      if (written === undefined) violate(history, 'torn value', `a version of ${pid}`);
-      versions.push({ tick: Number(clock), id: op === 'delete' ? ABSENT : (written ?? ABSENT), pid, op });
+      const valueId = is_secret ? (history.secretOf.get(pid) ?? UNKNOWN_SECRET) : readValue(value, undefined);
+      if (valueId === undefined) violate(history, 'torn value', `a version of ${pid}`);
+      versions.push({ tick: Number(clock), id: op === 'delete' ? ABSENT : (valueId ?? ABSENT), pid, op });
     }
     if (page.next_cursor === null) return versions;
     cursor = page.next_cursor;
@@ -82,12 +82,12 @@ async function readVersions(api: ApiClient, pid: string, history: History): Prom
 }
 
 /** Minions have no version history, so their memberships are reconstructed from events. */
-function membershipOf(events: readonly StreamedEvent[]): Version[] {
+function buildMembershipVersions(events: readonly StreamedEvent[]): Version[] {
   const [master, minion] = ROAMER.split('/');
-  const own = events.filter(
+  const roamerEvents = events.filter(
     ({ type, data }) => type.startsWith('minion.') && data.master === master && data.id === minion,
   );
-  return own.map(({ tick, data }) => {
+  return roamerEvents.map(({ tick, data }) => {
     const [id = ABSENT] = data.collections as string[];
     return { tick, id, pid: ROAMER, op: 'set' };
   });

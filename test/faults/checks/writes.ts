@@ -7,8 +7,8 @@ export function checkWrites(history: History, truth: Truth): void {
   for (const operation of history.operations) {
     if (operation.kind === 'read') continue;
     const versions = truth.get(operation.key) ?? [];
-    if (operation.outcome === 'ok' && !isThere(operation, versions)) {
-      violate(history, 'lost write', describe(operation));
+    if (operation.outcome === 'ok' && !isStored(operation, versions)) {
+      violate(history, 'lost write', describeOperation(operation));
     }
     const { value, outcome, kind } = operation;
     if (
@@ -17,17 +17,21 @@ export function checkWrites(history: History, truth: Truth): void {
       value !== ABSENT &&
       versions.some(({ id }) => id === value)
     ) {
-      violate(history, 'refused write applied', describe(operation));
+      violate(history, 'refused write applied', describeOperation(operation));
     }
   }
   for (const [key, versions] of truth) {
-    const made = versions.filter(({ op, id }) => (op === 'create' || op === 'update') && id !== '?');
-    const twice = made.find(({ id }, i) => made.findIndex((other) => other.id === id) !== i);
-    if (twice !== undefined) violate(history, 'write applied twice', `${key}: ${twice.id}`);
+    const writtenVersions = versions.filter(
+      ({ op, id }) => (op === 'create' || op === 'update') && id !== '?',
+    );
+    const duplicate = writtenVersions.find(
+      ({ id }, i) => writtenVersions.findIndex((other) => other.id === id) !== i,
+    );
+    if (duplicate !== undefined) violate(history, 'write applied twice', `${key}: ${duplicate.id}`);
   }
 }
 
-function isThere({ value, tick, pid }: Operation, versions: readonly Version[]): boolean {
+function isStored({ value, tick, pid }: Operation, versions: readonly Version[]): boolean {
   if (value === ABSENT) return versions.some((version) => version.op === 'delete' && version.pid === pid);
   return versions.some((version) => version.id === value && version.tick === tick);
 }
@@ -38,7 +42,7 @@ function isThere({ value, tick, pid }: Operation, versions: readonly Version[]):
  */
 export function checkEvents(history: History, truth: Truth, events: readonly StreamedEvent[]): number {
   const ids = new Set<string>();
-  const found = new Set<string>();
+  const actualEvents = new Set<string>();
   let [lastTick, lastIndex] = [-1, -1];
   for (const { id, type, tick, data } of events) {
     if (ids.has(id)) violate(history, 'event twice', `${type} ${id}`);
@@ -48,27 +52,27 @@ export function checkEvents(history: History, truth: Truth, events: readonly Str
       violate(history, 'events out of order', `${type} ${id} after tick ${lastTick}`);
     }
     [lastTick, lastIndex] = [tick, index];
-    if (type.startsWith('pillar.')) found.add(`${type} ${data.pid} ${tick}`);
+    if (type.startsWith('pillar.')) actualEvents.add(`${type} ${data.pid} ${tick}`);
   }
   for (const [key, versions] of truth) {
     for (const { op, pid, tick } of versions) {
       if (op === 'set') continue;
       const event = `pillar.${op}d ${pid} ${tick}`;
-      if (!found.has(event)) violate(history, 'lost event', `${event} of ${key}`);
+      if (!actualEvents.has(event)) violate(history, 'lost event', `${event} of ${key}`);
     }
   }
-  const known = new Set(
+  const expectedEvents = new Set(
     [...truth.values()].flat().map(({ op, pid, tick }) => `pillar.${op}d ${pid} ${tick}`),
   );
   const pids = new Set([...truth.values()].flat().map(({ pid }) => pid));
   for (const { type, tick, data } of events) {
     const event = `${type} ${data.pid} ${tick}`;
-    if (pids.has(String(data.pid)) && !known.has(event)) violate(history, 'event of nothing', event);
+    if (pids.has(String(data.pid)) && !expectedEvents.has(event)) violate(history, 'event of nothing', event);
   }
   return events.length;
 }
 
-function describe({ key, kind, expect, value, outcome, client, tick, call }: Operation): string {
-  const at = `client ${client} at ${(call / 1e6).toFixed(3)} s`;
-  return `${key}: ${kind} "${expect}" -> "${value}" ${outcome}${tick === undefined ? '' : ` tick ${tick}`}, ${at}`;
+function describeOperation({ key, kind, expect, value, outcome, client, tick, call }: Operation): string {
+  const origin = `client ${client} at ${(call / 1e6).toFixed(3)} s`;
+  return `${key}: ${kind} "${expect}" -> "${value}" ${outcome}${tick === undefined ? '' : ` tick ${tick}`}, ${origin}`;
 }

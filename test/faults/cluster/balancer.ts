@@ -9,25 +9,25 @@ export type Balancer = Pick<ApiClient, 'send'> & {
 /** Distributes requests round-robin across pillar-api processes, like a load balancer. It never retries. */
 export function createBalancer(
   clients: ReadonlyMap<string, ApiClient>,
-  unfit: ReadonlySet<string> = new Set(),
+  unhealthyIds: ReadonlySet<string> = new Set(),
 ): Balancer {
-  const open = new Set<Promise<unknown>>();
-  let drained: string | undefined;
-  let turn = 0;
+  const inFlight = new Set<Promise<unknown>>();
+  let drainedId: string | undefined;
+  let nextIndex = 0;
   return {
     send(...request) {
-      const present = [...clients].filter(([id]) => id !== drained);
-      const fit = present.filter(([id]) => !unfit.has(id));
-      const usable = (fit.length > 0 ? fit : present).map(([, client]) => client);
-      const answer = (usable[turn++ % usable.length] as ApiClient).send(...request);
-      open.add(answer);
-      return answer.finally(() => open.delete(answer));
+      const inRotation = [...clients].filter(([id]) => id !== drainedId);
+      const healthy = inRotation.filter(([id]) => !unhealthyIds.has(id));
+      const usable = (healthy.length > 0 ? healthy : inRotation).map(([, client]) => client);
+      const response = (usable[nextIndex++ % usable.length] as ApiClient).send(...request);
+      inFlight.add(response);
+      return response.finally(() => inFlight.delete(response));
     },
     async without(id, work) {
-      drained = id;
-      if (clients.has(id)) await Promise.allSettled(open);
+      drainedId = id;
+      if (clients.has(id)) await Promise.allSettled(inFlight);
       await work();
-      drained = undefined;
+      drainedId = undefined;
     },
   };
 }
@@ -37,14 +37,14 @@ export function watchUnfit(
   urls: ReadonlyMap<string, string>,
   owner: AsyncDisposableStack,
 ): ReadonlySet<string> {
-  const unfit = new Set<string>();
+  const unhealthyIds = new Set<string>();
   for (const [id, url] of urls) {
     const run = async () => {
-      const answer = await fetch(`${url}/healthz`, { signal: AbortSignal.timeout(5000) });
-      if ((await answer.text()).includes('unfit')) unfit.add(id);
-      else unfit.delete(id);
+      const response = await fetch(`${url}/healthz`, { signal: AbortSignal.timeout(5000) });
+      if ((await response.text()).includes('unfit')) unhealthyIds.add(id);
+      else unhealthyIds.delete(id);
     };
     owner.use(startJob({ everyMs: 1000, run }));
   }
-  return unfit;
+  return unhealthyIds;
 }

@@ -34,12 +34,12 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
   const dir = owner.use(await tempDir('cluster')).path;
   const secrets = await loadSecrets(path.join(dir, 'secrets'));
   const { nats, redis, servers, leaders, ports, env } = await startServers(dir, secrets, owner);
-  await makeStreams(dir, secrets, nats.urls);
+  await provisionStreams(dir, secrets, nats.urls);
   const host = owner.use(await createFaultyHost(dir, ports));
   const disks = new Map<string, string>();
   for (const id of skipWithoutMount() ? [] : ['hook-runner-1', 'hook-runner-2'])
     disks.set(id, owner.use(await smallDisk(HOOK_DISK_MB)).path);
-  const envOf = (id: string) => ({
+  const buildEnv = (id: string) => ({
     ...env,
     // The first processes are spread over two hosts, so that they outvote the faulty one's clock.
     ...(id.endsWith('-2') ? host.env : { HOST_NAME: id.startsWith('pillar-') ? 'a' : 'b' }),
@@ -48,8 +48,8 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     HOOKS_HISTORY_COPY: 'true',
     HOOKS_FAILOVER: id.endsWith('-1') ? 'first' : 'standby',
   });
-  const { replicas, auditLog } = await startReplicas({ dir, secrets, env: envOf }, owner);
-  const witness = owner.adopt(await connectWitness(nats.urls), (one) => one.close());
+  const { replicas, auditLog } = await startReplicas({ dir, secrets, env: buildEnv }, owner);
+  const observer = owner.adopt(await connectWitness(nats.urls), (connection) => connection.close());
   const links = new Map<string, Link>();
   const clients = new Map<string, ApiClient>();
   for (const [id, { name, url }] of replicas) {
@@ -62,11 +62,11 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     );
   }
   const directApi = createApiClient(replicas.get('pillar-api-1')?.url ?? '', secrets.adminToken);
-  const unfit = watchUnfit(
+  const unhealthyIds = watchUnfit(
     new Map([...clients.keys()].map((id) => [id, replicas.get(id)?.url ?? ''])),
     owner,
   );
-  const handicaps = listHandicaps({ host, replicas, disks, isAvoided: (id) => unfit.has(id) });
+  const degradations = listHandicaps({ host, replicas, disks, isAvoided: (id) => unhealthyIds.has(id) });
   const parts = new Map([...servers, ...replicas]);
   const serverFolders = servers.map(([, { logFile }]) => path.dirname(logFile));
   return {
@@ -76,12 +76,12 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
     links,
     leaders,
     obstacles: new Map(),
-    handicaps,
+    handicaps: degradations,
     bystanders: [await createPublisher(directApi)],
     healthApis: [...replicas.values()]
       .filter(({ name }) => name === 'pillar-api')
       .map(({ url }) => createApiClient(url, secrets.adminToken, { timeoutMs: HTTP_LIMIT_MS })),
-    witness,
+    witness: observer,
     directApi,
     services: [...replicas.values()],
     targets: {
@@ -89,9 +89,9 @@ export async function startCluster(owner: AsyncDisposableStack): Promise<System>
       links: [...links.keys()],
       lockable: [],
       groups: [...leaders.keys()],
-      handicaps: handicaps.map(({ kind, target }) => ({ kind, target })),
+      handicaps: degradations.map(({ kind, target }) => ({ kind, target })),
     },
-    api: createBalancer(clients, unfit),
+    api: createBalancer(clients, unhealthyIds),
     addMaster: async (id) => owner.use(await addMaster(directApi, redis, id)),
     folders: [dir, ...disks.values(), ...serverFolders.filter((folder) => !folder.startsWith(dir))],
   };
@@ -110,8 +110,8 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
   const merger = `user pillar-merger ${mergerAclRules(secrets.redisMergerPassword).join(' ')}`;
   const redis = owner.use(await startRedisWithSentinels(dir, [merger]));
   const kinds = { store: mongo.members, nats: nats.servers, redis: redis.servers, sentinel: redis.sentinels };
-  const servers = Object.entries(kinds).flatMap(([kind, all]) =>
-    all.map((server, at): [string, RunningServer] => [`${kind}-${at + 1}`, server]),
+  const servers = Object.entries(kinds).flatMap(([kind, group]) =>
+    group.map((server, index): [string, RunningServer] => [`${kind}-${index + 1}`, server]),
   );
   const env = {
     KMS_STATE: 'stream',
@@ -123,15 +123,19 @@ async function startServers(dir: string, secrets: InstallationSecrets, owner: As
   };
   const leaders = new Map<string, FindLeader>([
     ['redis', () => findRedisPrimary(redis)],
-    ['nats', (away) => findNatsLeader(nats, away)],
+    ['nats', (excludedServer) => findNatsLeader(nats, excludedServer)],
     ['store', () => mongo.primary()],
   ]);
-  const portsOf = (all: readonly { url: string }[]) => all.map(({ url }) => Number(new URL(url).port));
-  const ports = { store: portsOf(mongo.members), nats: portsOf(nats.servers), redis: portsOf(redis.servers) };
+  const listPorts = (group: readonly { url: string }[]) => group.map(({ url }) => Number(new URL(url).port));
+  const ports = {
+    store: listPorts(mongo.members),
+    nats: listPorts(nats.servers),
+    redis: listPorts(redis.servers),
+  };
   return { nats, redis, servers, leaders, ports, env };
 }
 
-async function makeStreams(dir: string, secrets: InstallationSecrets, NATS_URL: string): Promise<void> {
+async function provisionStreams(dir: string, secrets: InstallationSecrets, NATS_URL: string): Promise<void> {
   const sizes = { EVENTS_MAX_MIB: '256', AUDIT_MAX_MIB: '1024' };
   await provision(CHECKOUT, secrets, { NATS_URL, NATS_REPLICAS: '3', KMS_STATE: 'stream', ...sizes });
   await using bus = await connectBus({

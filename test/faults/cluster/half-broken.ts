@@ -13,7 +13,7 @@ export type Handicap = Choice & {
   end(): unknown;
 };
 
-type Parts = {
+type Deps = {
   host: FaultyHost;
   /** Those whose ID ends in `-2` run on the faulty host. */
   replicas: ReadonlyMap<string, ServiceProcess>;
@@ -23,16 +23,16 @@ type Parts = {
 };
 
 /** Lists a wrong clock, a broken path to each kind of server, and a full disk for each hook-runner. */
-export function listHandicaps({ host, replicas, disks, isAvoided }: Parts): Handicap[] {
-  const untilDown = (...ids: string[]) =>
+export function listHandicaps({ host, replicas, disks, isAvoided }: Deps): Handicap[] {
+  const waitUntilDown = (...ids: string[]) =>
     Promise.all(ids.map((id) => untilStoodDown(replicas.get(id) as ServiceProcess)));
-  const untilApiAvoided = () =>
+  const waitUntilApiAvoided = () =>
     waitFor('the balancer to avoid pillar-api', () => isAvoided('pillar-api-2'), { limitMs: 60_000 });
-  const partition = (target: string, untilAvoided: Handicap['untilAvoided']): Handicap => ({
+  const createPartition = (target: string, waitUntilAvoided: Handicap['untilAvoided']): Handicap => ({
     kind: 'partition',
     target,
     begin: () => host.linksTo(target).map((link) => link.stall()),
-    untilAvoided,
+    untilAvoided: waitUntilAvoided,
     end: () => host.linksTo(target).map((link) => link.heal()),
   });
   return [
@@ -41,21 +41,25 @@ export function listHandicaps({ host, replicas, disks, isAvoided }: Parts): Hand
       target: 'clock',
       begin: () => host.setClockAhead(360_000),
       untilAvoided: () =>
-        untilDown('crypto-kms-2', 'pillar-api-2', 'pillar-merger-2', 'hook-runner-2').then(untilApiAvoided),
+        waitUntilDown('crypto-kms-2', 'pillar-api-2', 'pillar-merger-2', 'hook-runner-2').then(
+          waitUntilApiAvoided,
+        ),
       end: () => host.setClockAhead(0),
     },
-    partition('store', () => untilDown('pillar-api-2', 'pillar-merger-2').then(untilApiAvoided)),
+    createPartition('store', () =>
+      waitUntilDown('pillar-api-2', 'pillar-merger-2').then(waitUntilApiAvoided),
+    ),
     ...Array.from(
       disks,
       ([id, disk]): Handicap => ({
         kind: 'fill',
         target: id,
         begin: () => fillDisk(path.join(disk, 'filler')),
-        untilAvoided: () => untilDown(id),
+        untilAvoided: () => waitUntilDown(id),
         end: () => rm(path.join(disk, 'filler')),
       }),
     ),
-    partition('nats', () => untilDown('pillar-merger-2').then(untilApiAvoided)),
-    partition('redis', () => untilDown('pillar-merger-2')),
+    createPartition('nats', () => waitUntilDown('pillar-merger-2').then(waitUntilApiAvoided)),
+    createPartition('redis', () => waitUntilDown('pillar-merger-2')),
   ];
 }

@@ -6,14 +6,14 @@ import type { RedisWithSentinels } from '../../support/redis-sentinels.ts';
 import { readStreamInfo } from '../checks/streams.ts';
 import { connectWitness } from '../witness.ts';
 
-/** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting the `away` server. */
+/** Finds the leader of the AUDIT stream, which every write and merge needs, without contacting the `excludedServer` server. */
 export async function findNatsLeader(
   nats: NatsCluster,
-  away?: RunningServer,
+  excludedServer?: RunningServer,
 ): Promise<RunningServer | undefined> {
-  const urls = nats.servers.filter((server) => server !== away).map(({ url }) => url);
-  const witness = await connectWitness(urls.join(','));
-  const { cluster } = await readStreamInfo(witness, AUDIT_STREAM).finally(() => witness.close());
+  const urls = nats.servers.filter((server) => server !== excludedServer).map(({ url }) => url);
+  const observer = await connectWitness(urls.join(','));
+  const { cluster } = await readStreamInfo(observer, AUDIT_STREAM).finally(() => observer.close());
   return cluster?.leader ? nats.named(cluster.leader) : undefined;
 }
 
@@ -24,7 +24,7 @@ export async function findRedisPrimary({
   name,
   password,
 }: RedisWithSentinels): Promise<RunningServer | undefined> {
-  const named = await Promise.all(
+  const reportedPorts = await Promise.all(
     sentinels.map(async ({ host, port }) => {
       const client = new Redis({ host, port, password, enableReadyCheck: false });
       const address = await client
@@ -33,5 +33,5 @@ export async function findRedisPrimary({
       return Number((address as string[])[1]);
     }),
   );
-  return servers.find(({ port }) => named.every((one) => one === port));
+  return servers.find(({ port }) => reportedPorts.every((reportedPort) => reportedPort === port));
 }

@@ -82,13 +82,13 @@ function commonEnv(dir: string, secrets: InstallationSecrets): Env {
 export async function checkReady(services: readonly ServiceProcess[]): Promise<true> {
   const states = await Promise.all(
     services.map(async ({ name, url }) => {
-      const answer = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(5000) });
-      return { name, ok: answer.ok, text: await answer.text() };
+      const response = await fetch(`${url}/readyz`, { signal: AbortSignal.timeout(5000) });
+      return { name, ok: response.ok, text: await response.text() };
     }),
   );
   for (const { name, ok, text } of states) {
-    const standsBy = WITH_STANDBY.has(name) && states.some((other) => other.name === name && other.ok);
-    if (!ok && !standsBy) throw new Error(`${name}: ${text}`);
+    const isStandby = WITH_STANDBY.has(name) && states.some((other) => other.name === name && other.ok);
+    if (!ok && !isStandby) throw new Error(`${name}: ${text}`);
   }
   return true;
 }

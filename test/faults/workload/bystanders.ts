@@ -38,8 +38,8 @@ export async function callPlain(
   body?: object,
   headers?: Record<string, string>,
 ): Promise<Record<string, string>> {
-  const [method = '', where = ''] = request.split(' ');
-  const { value } = await api.call(method, where, body && fromPlain(body), headers);
+  const [method = '', route = ''] = request.split(' ');
+  const { value } = await api.call(method, route, body && fromPlain(body), headers);
   return toPlain(value ?? null) as Record<string, string>;
 }
 
@@ -50,9 +50,9 @@ export const bearer = (token: string | undefined): Record<string, string> => ({
 /** Registers a service that publishes events over HTTP. */
 export async function createPublisher(api: ApiClient): Promise<Bystander> {
   await callPlain(api, 'POST /services', { id: 'shop', types: [{ type: 'order.placed' }] });
-  const once = await callPlain(api, 'POST /services/shop/enrolments');
+  const enrollment = await callPlain(api, 'POST /services/shop/enrolments');
   const secret = randomUUID().replaceAll('-', '').repeat(2);
-  const { key } = await callPlain(api, 'POST /identity/enrol', { secret }, bearer(once.token));
+  const { key } = await callPlain(api, 'POST /identity/enrol', { secret }, bearer(enrollment.token));
   return {
     name: 'the event publisher',
     async attempt() {

@@ -31,31 +31,33 @@ export const ROAM = ['c0', 'c1', 'c2', 'c3'] as const;
 export const MINIONS = [WEB1, WEB2, ROAMER] as const;
 
 const root = { tgt_type: 'root' };
-const minion = (name: string) => {
+const toMinionTarget = (name: string) => {
   const [master, minion_id] = name.split('/') as [string, string];
   return { tgt_type: 'minion', master, minion_id };
 };
 
-function register(
+function defineRegister(
   key: string,
   target: Record<string, string>,
   seenBy: readonly string[],
-  more: { isSecret?: boolean; fixed?: boolean } = {},
+  options: { isSecret?: boolean; fixed?: boolean } = {},
 ): Register {
   const name = key.slice(key.lastIndexOf(' ') + 1);
-  return { key, name, target, seenBy, isSecret: more.isSecret ?? false, fixed: more.fixed ?? false };
+  return { key, name, target, seenBy, isSecret: options.isSecret ?? false, fixed: options.fixed ?? false };
 }
 
 export const REGISTERS: readonly Register[] = [
-  register('root plain_0', root, MINIONS),
-  register('root plain_1', root, MINIONS),
-  register('root secret_0', root, MINIONS, { isSecret: true }),
-  register(`${WEB1} own_0`, minion(WEB1), [WEB1]),
-  register(`${WEB1} own_1`, minion(WEB1), [WEB1]),
-  register(`${WEB1} own_secret`, minion(WEB1), [WEB1], { isSecret: true }),
-  register(`${WEB2} own_0`, minion(WEB2), [WEB2]),
-  register(`${WEB2} own_secret`, minion(WEB2), [WEB2], { isSecret: true }),
-  register('tree tuned', { tgt_type: 'collection', collection_id: 'tree' }, [WEB1, WEB2], { fixed: true }),
+  defineRegister('root plain_0', root, MINIONS),
+  defineRegister('root plain_1', root, MINIONS),
+  defineRegister('root secret_0', root, MINIONS, { isSecret: true }),
+  defineRegister(`${WEB1} own_0`, toMinionTarget(WEB1), [WEB1]),
+  defineRegister(`${WEB1} own_1`, toMinionTarget(WEB1), [WEB1]),
+  defineRegister(`${WEB1} own_secret`, toMinionTarget(WEB1), [WEB1], { isSecret: true }),
+  defineRegister(`${WEB2} own_0`, toMinionTarget(WEB2), [WEB2]),
+  defineRegister(`${WEB2} own_secret`, toMinionTarget(WEB2), [WEB2], { isSecret: true }),
+  defineRegister('tree tuned', { tgt_type: 'collection', collection_id: 'tree' }, [WEB1, WEB2], {
+    fixed: true,
+  }),
 ];
 
 export const FIXED_START: ValueId = 'start';
@@ -94,10 +96,10 @@ export async function makeEstate(api: ApiClient): Promise<ReadonlyMap<string, st
     await write.pillar({ tgt_type: 'collection', collection_id: id }, 'from', id);
   }
   for (const name of [WEB1, WEB2]) {
-    const { master, minion_id } = minion(name);
+    const { master, minion_id } = toMinionTarget(name);
     await write.minion(master, minion_id, ['leaf']);
   }
-  const { master, minion_id } = minion(ROAMER);
+  const { master, minion_id } = toMinionTarget(ROAMER);
   await write.minion(master, minion_id, [ROAM[0]]);
   const pids = new Map<string, string>();
   for (const { key, target, name, fixed } of REGISTERS) {

@@ -12,65 +12,71 @@ export type Sent = { call: number; return: number; auditId: string } & (
 
 export type Send = (
   method: string,
-  where: string,
+  route: string,
   body?: Parameters<ApiClient['send']>[2],
   headers?: Record<string, string>,
 ) => Promise<Sent>;
 
 /** A request counts as hung after twice the sum of its five-second deadline and the longest pause. */
-const HANGS_MS = 20_000;
+const HANG_THRESHOLD_MS = 20_000;
 /** Clients wait just long enough to detect a hung request. */
-export const HTTP_LIMIT_MS = HANGS_MS + 1000;
+export const HTTP_LIMIT_MS = HANG_THRESHOLD_MS + 1000;
 
 /**
  * These statuses are expected when the client's view is out of date. The workload sends only valid requests, so any
  * other 4xx, except `in_flight`, is a server bug.
  */
-const REFUSED: ReadonlySet<number> = new Set([404, 409, 412]);
+const EXPECTED_REFUSAL_STATUSES: ReadonlySet<number> = new Set([404, 409, 412]);
 
 /** Names a kind of request, because one kind can keep failing while the others work. */
-function clientOf(method: string, where: string): string {
-  const isRead = method === 'GET' || /\/(?:list|reveal)$/u.test(where);
-  return `${isRead ? 'reads' : 'writes'} of ${where.split('/')[1]}`;
+function describeRequestKind(method: string, route: string): string {
+  const isRead = method === 'GET' || /\/(?:list|reveal)$/u.test(route);
+  return `${isRead ? 'reads' : 'writes'} of ${route.split('/')[1]}`;
 }
 
 /** Returns a function that calls pillar-api and classifies the outcome. Every request gets its own Audit-ID. */
 export function createSender(api: Pick<ApiClient, 'send'>, history: History, canary: string): Send {
-  return async (method, where, body, headers = {}) => {
+  return async (method, route, body, headers = {}) => {
     const auditId = randomUUID();
     const call = callTime();
-    const answer = await api
-      .send(method, where, body, { ...headers, 'audit-id': auditId })
+    const response = await api
+      .send(method, route, body, { ...headers, 'audit-id': auditId })
       .catch(() => undefined);
     const times = { call, return: returnTime(), auditId };
     // A refusal may come before the part that is broken, so it counts as neither.
-    const status = answer?.status ?? 500;
-    if (!REFUSED.has(status)) noteAttempt(history, clientOf(method, where), call, status < 500);
-    if (times.return - call > HANGS_MS * 1000)
-      violate(history, 'hanging', `${method} ${where}, Audit-ID ${auditId}`);
-    if (answer === undefined) {
+    const status = response?.status ?? 500;
+    if (!EXPECTED_REFUSAL_STATUSES.has(status))
+      noteAttempt(history, describeRequestKind(method, route), call, status < 500);
+    if (times.return - call > HANG_THRESHOLD_MS * 1000)
+      violate(history, 'hanging', `${method} ${route}, Audit-ID ${auditId}`);
+    if (response === undefined) {
       count(history.refusals, 'http: no answer');
       return { ...times, outcome: 'unknown' };
     }
-    if (answer.status < 300) return { ...times, outcome: 'ok', answer };
-    const problem = answer.value as Record<string, unknown> | undefined;
+    if (response.status < 300) return { ...times, outcome: 'ok', answer: response };
+    const problem = response.value as Record<string, unknown> | undefined;
     const code = String(problem?.code);
-    count(history.refusals, `http: ${answer.status} ${code}`);
-    const text = JSON.stringify(answer.value, (_, v) => (typeof v === 'bigint' ? String(v) : v)) ?? '';
+    count(history.refusals, `http: ${response.status} ${code}`);
+    const text =
+      JSON.stringify(response.value, (_, value) => (typeof value === 'bigint' ? String(value) : value)) ?? '';
     for (const trace of findTraces('an HTTP error', Buffer.from(text), [canary]))
       violate(history, 'leak', trace);
     // A temporary fault must be reported as a 503 with Retry-After.
-    if (answer.status >= 500 && (answer.status !== 503 || !answer.headers.has('retry-after'))) {
-      violate(history, 'wrong refusal', `${method} ${where}: ${answer.status} ${code}, Audit-ID ${auditId}`);
+    if (response.status >= 500 && (response.status !== 503 || !response.headers.has('retry-after'))) {
+      violate(
+        history,
+        'wrong refusal',
+        `${method} ${route}: ${response.status} ${code}, Audit-ID ${auditId}`,
+      );
     }
-    if (answer.status >= 500 || code === 'in_flight') return { ...times, outcome: 'unknown' };
-    if (!REFUSED.has(answer.status)) {
-      violate(history, 'wrong refusal', `${method} ${where}: ${answer.status} ${text}`);
+    if (response.status >= 500 || code === 'in_flight') return { ...times, outcome: 'unknown' };
+    if (!EXPECTED_REFUSAL_STATUSES.has(response.status)) {
+      violate(history, 'wrong refusal', `${method} ${route}: ${response.status} ${text}`);
     }
     return {
       ...times,
       outcome: 'refused',
-      status: answer.status,
+      status: response.status,
       code,
       isHeld: problem?.field === 'protection',
     };

@@ -34,7 +34,7 @@ const PAUSE_MS = 120;
 /** A stalled connection must not block the master forever. */
 const GRACE_MS = 3000;
 /** These errors mean "try again later". Any other would blame the master for a server fault. */
-const NOT_NOW: ReadonlySet<string> = new Set([
+const RETRYABLE_CODES: ReadonlySet<string> = new Set([
   ...['unavailable', 'kms_unavailable', 'overloaded', 'expired', 'redis_unavailable'],
   // Returned after two mergers have died while handling the request, which injected faults can cause.
   'internal',
@@ -43,9 +43,9 @@ const NOT_NOW: ReadonlySet<string> = new Set([
 /** Simulates a Salt master that requests one pillar after another. */
 export async function runMaster(options: MasterOptions): Promise<void> {
   const { random, stop, master } = options;
-  const own = MINIONS.filter((name) => name.startsWith(`${master}/`));
+  const minions = MINIONS.filter((name) => name.startsWith(`${master}/`));
   while (!stop.aborted) {
-    await askOnce(options, random.pick(own));
+    await askOnce(options, random.pick(minions));
     await delay(1 + random.below(options.pauseMs ?? PAUSE_MS), undefined, { signal: stop }).catch(() => {});
   }
 }
@@ -55,11 +55,11 @@ export async function askOnce(options: MasterOptions, minion: string): Promise<b
   const { history, canary, ask, ttlMs } = options;
   const minionId = minion.slice(minion.indexOf('/') + 1);
   const call = callTime();
-  const reply = await withinLimit(ask({ minionId, pillarenv: 'auto', ttlMs }), ttlMs + GRACE_MS).catch(
-    (thrown) => {
-      const code = thrown instanceof ColonnadeError ? thrown.code : 'internal';
+  const reply = await withTimeout(ask({ minionId, pillarenv: 'auto', ttlMs }), ttlMs + GRACE_MS).catch(
+    (error) => {
+      const code = error instanceof ColonnadeError ? error.code : 'internal';
       count(history.refusals, `bridge client: ${code}`);
-      if (code === 'internal') violate(history, 'wrong reply', String(thrown));
+      if (code === 'internal') violate(history, 'wrong reply', String(error));
       return undefined;
     },
   );
@@ -67,7 +67,7 @@ export async function askOnce(options: MasterOptions, minion: string): Promise<b
   noteAttempt(history, `the pillar of ${minion}`, call, reply?.ok === true);
   if (reply === undefined) return false;
   if (!reply.ok) {
-    refused(history, reply.error, canary);
+    recordRefusal(history, reply.error, canary);
     return false;
   }
   const { client } = options;
@@ -76,13 +76,14 @@ export async function askOnce(options: MasterOptions, minion: string): Promise<b
   return true;
 }
 
-function refused(
+function recordRefusal(
   history: History,
   { code, message }: { code: string; message: string },
   canary: string,
 ): void {
   count(history.refusals, `bridge: ${code}`);
-  if (!NOT_NOW.has(code)) violate(history, 'wrong refusal', `a merge failed with ${code}: ${message}`);
+  if (!RETRYABLE_CODES.has(code))
+    violate(history, 'wrong refusal', `a merge failed with ${code}: ${message}`);
   for (const trace of findTraces('a bridge error', Buffer.from(message), [canary]))
     violate(history, 'leak', trace);
 }
@@ -117,12 +118,12 @@ function readPillar(
   return seen;
 }
 
-async function withinLimit<T>(promise: Promise<T>, limitMs: number): Promise<T> {
-  const over = new AbortController();
-  const late = delay(limitMs, undefined, { signal: over.signal }).then(() => {
+async function withTimeout<T>(promise: Promise<T>, timeoutMs: number): Promise<T> {
+  const controller = new AbortController();
+  const timeout = delay(timeoutMs, undefined, { signal: controller.signal }).then(() => {
     throw new ColonnadeError('unavailable', 'the bridge did not respond');
   });
-  late.catch(() => {});
+  timeout.catch(() => {});
   promise.catch(() => {});
-  return await Promise.race([promise, late]).finally(() => over.abort());
+  return await Promise.race([promise, timeout]).finally(() => controller.abort());
 }

@@ -17,17 +17,21 @@ const PARTS = ['merger', 'api', 'kms', 'redis'] as const;
 const ROUNDS = generatedCases(24, PARTS.length);
 
 describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout: 1_800_000 }, () => {
-  const owned = new AsyncDisposableStack();
+  const resources = new AsyncDisposableStack();
   const random = createRandom(seed);
   let fleet: Fleet;
-  let born = 0;
+  let minionCount = 0;
 
-  const anyMinion = () => random.pick(fleet.minions());
-  const anywhere = (id: string): Minion => ({ id, site: random.pick(SITES), host: random.pick(fleet.hosts) });
-  const newMinion = () => anywhere(`web-${++born}`);
+  const pickMinion = () => random.pick(fleet.minions());
+  const placeRandomly = (id: string): Minion => ({
+    id,
+    site: random.pick(SITES),
+    host: random.pick(fleet.hosts),
+  });
+  const newMinion = () => placeRandomly(`web-${++minionCount}`);
   const serve = async (minion: Minion) => assert.equal((await fleet.boot(minion))._errors, undefined);
 
-  async function during(part: (typeof PARTS)[number], work: () => Promise<void>): Promise<void> {
+  async function withOutage(part: (typeof PARTS)[number], work: () => Promise<void>): Promise<void> {
     const server = part === 'merger' ? fleet.stack.mergers[0] : fleet.stack[part];
     fleet.story.push(`${part} stops`);
     await server?.kill('SIGTERM');
@@ -36,7 +40,7 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
     fleet.story.push(`${part} is back`);
   }
 
-  async function live(steps: number, down?: (typeof PARTS)[number]): Promise<void> {
+  async function runRandomEvents(steps: number, down?: (typeof PARTS)[number]): Promise<void> {
     // Without pillar-api, a master can't replace the other one's inventory, so only a retry can correct the pillar.
     const boot = (minion: Minion) => fleet.boot(minion, { mayBeStale: down === 'api' });
     const replace = async (old: Minion, next: Minion) => {
@@ -44,29 +48,29 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
       await boot(next);
     };
     const events = [
-      (one: Minion) => boot(one),
-      (one: Minion) => boot(anywhere(one.id)),
-      (one: Minion) => boot({ ...one, host: random.pick(fleet.hosts) }),
-      (one: Minion) => replace(one, one),
-      (one: Minion) => replace(one, newMinion()),
-      ...(down === 'api' ? [] : [(one: Minion) => fleet.write(one.site)]),
+      (minion: Minion) => boot(minion),
+      (minion: Minion) => boot(placeRandomly(minion.id)),
+      (minion: Minion) => boot({ ...minion, host: random.pick(fleet.hosts) }),
+      (minion: Minion) => replace(minion, minion),
+      (minion: Minion) => replace(minion, newMinion()),
+      ...(down === 'api' ? [] : [(minion: Minion) => fleet.write(minion.site)]),
     ];
-    for (let step = 0; step < steps; step++) await random.pick(events)(anyMinion());
+    for (let step = 0; step < steps; step++) await random.pick(events)(pickMinion());
   }
 
   before(async () => {
-    fleet = await startFleet(owned);
+    fleet = await startFleet(resources);
     for (let count = 0; count < generatedCases(6, 2); count++)
       for (const host of fleet.hosts) {
         const minion = { ...newMinion(), host };
         await waitFor('a first pillar', async () => !(await fleet.boot(minion))._errors, PATIENTLY);
       }
   });
-  after(() => owned.disposeAsync());
+  after(() => resources.disposeAsync());
 
   for (const name of ['plain', 'sealed'] as const) {
     test(`a rebuilt host gets its site's secret from its first ${name} request`, async () => {
-      const minion = { ...anyMinion(), host: fleet[name] };
+      const minion = { ...pickMinion(), host: fleet[name] };
       await serve(minion);
       await fleet.remove(minion, 'both');
       await serve(minion);
@@ -81,7 +85,7 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
   }
 
   test('pillars that were lost in an outage return, although the masters restart', async () => {
-    await during('merger', async () => {
+    await withOutage('merger', async () => {
       for (const minion of fleet.minions()) assert.ok((await fleet.boot(minion))._errors);
       for (const host of fleet.hosts) await host.restart();
     });
@@ -91,8 +95,8 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
   test('every minion ends up with the right pillar after changes and outages', async () => {
     for (let round = 0; round < ROUNDS; round++) {
       const part = PARTS[round] ?? random.pick(PARTS);
-      await live(8);
-      await during(part, () => live(5, part));
+      await runRandomEvents(8);
+      await withOutage(part, () => runRandomEvents(5, part));
       await fleet.settle();
     }
   });
@@ -105,9 +109,9 @@ describe(`the life of a fleet with two masters (seed ${seed})`, { skip, timeout:
   });
 
   test("a master with an identity recovers from a day's outage", async () => {
-    await during('api', async () => {
+    await withOutage('api', async () => {
       await fleet.skip(86_400);
-      const { _errors } = await fleet.boot({ ...anyMinion(), host: fleet.sealed });
+      const { _errors } = await fleet.boot({ ...pickMinion(), host: fleet.sealed });
       assert.deepEqual(_errors, ['COLONNADE_MISCONFIGURED']);
     });
     await fleet.settle();

@@ -42,8 +42,8 @@ export async function startMasterHost(
     };
   };
   let running = launch();
-  async function call<T = Pillar>(...words: unknown[]): Promise<T> {
-    running.child.stdin.write(`${JSON.stringify(words)}\n`);
+  async function call<T = Pillar>(...args: unknown[]): Promise<T> {
+    running.child.stdin.write(`${JSON.stringify(args)}\n`);
     const { done, value } = await running.lines.next();
     if (done) throw new Error(`${opts.id} has exited:\n${log}`);
     return JSON.parse(value);
@@ -66,9 +66,9 @@ export async function startMasterHost(
     setClockAhead: (seconds: number) => call('set_clock_ahead', seconds),
     /** Kills the master with its engines, while its minions keep what they have in memory. */
     async restart() {
-      const world = await call('freeze');
+      const frozenState = await call('freeze');
       await stop();
-      args[2] = JSON.stringify(world);
+      args[2] = JSON.stringify(frozenState);
       running = launch();
     },
     [Symbol.asyncDispose]: stop,

@@ -37,18 +37,18 @@ test("this module and 0.5's work with every mix of pillar-api and mergers", {
   const old = owner.use(await startMasterHost(path.join(dir, 'old'), servers, { release }));
   const current = owner.use(await startMasterHost(path.join(dir, 'new'), servers));
   for (const host of [old, current]) await host.acceptKey(host.name, 'key');
-  const processesOf = (service: string) => [...replicas.values()].filter(({ name }) => name === service);
+  const listProcesses = (service: string) => [...replicas.values()].filter(({ name }) => name === service);
 
   // Retries need nothing from the servers.
-  for (const merger of processesOf('pillar-merger')) await merger.kill('SIGTERM');
+  for (const merger of listProcesses('pillar-merger')) await merger.kill('SIGTERM');
   assert.ok((await current.connect(current.name, 'ber'))._errors);
-  for (const merger of processesOf('pillar-merger')) await merger.restart();
+  for (const merger of listProcesses('pillar-merger')) await merger.restart();
   await waitFor('a retry', async () => (await current.held(current.name)).vpn, PATIENTLY);
 
   for (const version of [CHECKOUT, release])
     for (const service of ['pillar-api', 'pillar-merger']) {
       await select(version);
-      for (const replica of processesOf(service)) await replica.restart();
+      for (const replica of listProcesses(service)) await replica.restart();
       await untilReady([...replicas.values()]);
       // The first request of each round uses the note from the round before.
       for (const host of [old, current])

@@ -9,40 +9,40 @@ export async function startBalancer(
   targets: readonly Address[],
   listen: Address = { host: '127.0.0.1', port: 0 },
 ): Promise<Balancer> {
-  const open = new Set<Socket>();
-  let turn = 0;
-  const keep = (socket: Socket) => {
-    open.add(socket);
+  const openSockets = new Set<Socket>();
+  let nextIndex = 0;
+  const trackSocket = (socket: Socket) => {
+    openSockets.add(socket);
     socket.on('error', () => {});
-    socket.on('close', () => open.delete(socket));
+    socket.on('close', () => openSockets.delete(socket));
   };
-  const attempt = (near: Socket, left: number) => {
-    if (left === 0) return void near.destroy();
-    turn += 1;
-    const { host, port } = targets[turn % targets.length] as Address;
-    const far = connect({ host, port, timeout: 3000 });
-    keep(far);
-    far.once('connect', () => {
-      far.setTimeout(0);
-      near.pipe(far).pipe(near);
-      far.on('close', () => near.destroy());
-      near.on('close', () => far.destroy());
+  const forward = (client: Socket, attemptsLeft: number) => {
+    if (attemptsLeft === 0) return void client.destroy();
+    nextIndex += 1;
+    const { host, port } = targets[nextIndex % targets.length] as Address;
+    const upstream = connect({ host, port, timeout: 3000 });
+    trackSocket(upstream);
+    upstream.once('connect', () => {
+      upstream.setTimeout(0);
+      client.pipe(upstream).pipe(client);
+      upstream.on('close', () => client.destroy());
+      client.on('close', () => upstream.destroy());
     });
-    far.once('timeout', () => far.destroy(new Error('too slow')));
-    far.once('error', () => {
-      if (far.bytesRead === 0 && far.bytesWritten === 0) attempt(near, left - 1);
+    upstream.once('timeout', () => upstream.destroy(new Error('too slow')));
+    upstream.once('error', () => {
+      if (upstream.bytesRead === 0 && upstream.bytesWritten === 0) forward(client, attemptsLeft - 1);
     });
   };
-  const server = createServer({ pauseOnConnect: false }, (near) => {
-    keep(near);
-    near.pause();
-    attempt(near, targets.length);
+  const server = createServer({ pauseOnConnect: false }, (client) => {
+    trackSocket(client);
+    client.pause();
+    forward(client, targets.length);
   }).listen(listen);
   await once(server, 'listening');
   return {
     port: (server.address() as AddressInfo).port,
     async [Symbol.asyncDispose]() {
-      for (const socket of open) socket.destroy();
+      for (const socket of openSockets) socket.destroy();
       server.close();
       await once(server, 'close');
     },

@@ -13,27 +13,27 @@ import {
 import path from 'node:path';
 import { nextBackOffMs, parseStaticPod, SCAN_MS, type StaticPod, WantedPods } from './static-pods.ts';
 
-type Running = { pid: number; started: string; uid: string; graceMs: number; stopping: boolean };
+type RunningPod = { pid: number; started: string; uid: string; graceMs: number; stopping: boolean };
 
 const [manifests = '', state = ''] = process.argv.slice(2);
 const TICK_MS = 250;
 const stateFile = path.join(state, 'running.json');
 
 /** Containers outlive the kubelet, so take over those that an earlier one started. */
-const running = new Map<string, Running>(readState());
-const wanted = new WantedPods();
+const running = new Map<string, RunningPod>(readState());
+const desiredPods = new WantedPods();
 /** The latest crash of each pod, by UID. It outlasts the manifest, but not the kubelet. */
 const crashes = new Map<string, { atMs: number; waitMs: number }>();
 let scannedAtMs = Number.NEGATIVE_INFINITY;
 
 /** Converts the time since `atMs` to the time that a real kubelet would have waited. */
-function since(atMs: number): number {
+function getScaledElapsedMs(atMs: number): number {
   return (performance.now() - atMs) * Number(readFileSync(path.join(state, 'speed'), 'utf8'));
 }
 
-function readState(): [string, Running][] {
+function readState(): [string, RunningPod][] {
   try {
-    return JSON.parse(readFileSync(stateFile, 'utf8')) as [string, Running][];
+    return JSON.parse(readFileSync(stateFile, 'utf8')) as [string, RunningPod][];
   } catch {
     return [];
   }
@@ -50,34 +50,34 @@ function readManifest(file: string): StaticPod | undefined {
   }
 }
 
-function noticeChange(file: string): void {
-  if (!existsSync(path.join(manifests, file))) wanted.removed(file);
+function handleManifestChange(file: string): void {
+  if (!existsSync(path.join(manifests, file))) desiredPods.removed(file);
   else {
-    const found = readManifest(file);
-    if (found !== undefined) wanted.written(found);
+    const pod = readManifest(file);
+    if (pod !== undefined) desiredPods.written(pod);
   }
 }
 
 function scanIfDue(): void {
-  if (since(scannedAtMs) < SCAN_MS) return;
+  if (getScaledElapsedMs(scannedAtMs) < SCAN_MS) return;
   scannedAtMs = performance.now();
-  wanted.scanned(readdirSync(manifests).flatMap((file) => readManifest(file) ?? []));
+  desiredPods.scanned(readdirSync(manifests).flatMap((file) => readManifest(file) ?? []));
 }
 
 function backOff(name: string, uid: string): void {
   const last = crashes.get(uid);
-  const waitMs = nextBackOffMs(last && { waitMs: last.waitMs, agoMs: since(last.atMs) });
+  const waitMs = nextBackOffMs(last && { waitMs: last.waitMs, agoMs: getScaledElapsedMs(last.atMs) });
   crashes.set(uid, { atMs: performance.now(), waitMs });
   console.error(`${name}: back-off ${waitMs / 1000}s`);
 }
 
 function isBackingOff(uid: string): boolean {
   const last = crashes.get(uid);
-  return last !== undefined && since(last.atMs) < last.waitMs;
+  return last !== undefined && getScaledElapsedMs(last.atMs) < last.waitMs;
 }
 
 /** Returns a process's start time, because its pid alone may have been reused. */
-function startOf(pid: number): string | undefined {
+function readStartTime(pid: number): string | undefined {
   try {
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)?.split(' ') ?? [];
     return fields[0] === 'Z' ? undefined : fields[19];
@@ -99,20 +99,20 @@ function start(name: string, { file, pod, uid }: StaticPod): void {
   const pid = child.pid ?? -1;
   console.error(`${name}: started as ${pid} from ${file}`);
   const graceMs = (pod.spec.terminationGracePeriodSeconds ?? 30) * 1000;
-  running.set(name, { pid, started: startOf(pid) ?? '', uid, graceMs, stopping: false });
+  running.set(name, { pid, started: readStartTime(pid) ?? '', uid, graceMs, stopping: false });
 }
 
-function stop(name: string, one: Running): void {
-  one.stopping = true;
-  console.error(`${name}: TERM to ${one.pid}`);
-  kill(one, 'SIGTERM');
-  setTimeout(() => kill(one, 'SIGKILL'), one.graceMs);
+function stop(name: string, runningPod: RunningPod): void {
+  runningPod.stopping = true;
+  console.error(`${name}: TERM to ${runningPod.pid}`);
+  kill(runningPod, 'SIGTERM');
+  setTimeout(() => kill(runningPod, 'SIGKILL'), runningPod.graceMs);
 }
 
-function kill(one: Running, signal: NodeJS.Signals): void {
-  if (startOf(one.pid) !== one.started) return;
+function kill(runningPod: RunningPod, signal: NodeJS.Signals): void {
+  if (readStartTime(runningPod.pid) !== runningPod.started) return;
   try {
-    process.kill(one.pid, signal);
+    process.kill(runningPod.pid, signal);
   } catch {
     // The process has just exited.
   }
@@ -120,13 +120,14 @@ function kill(one: Running, signal: NodeJS.Signals): void {
 
 function sync(): void {
   scanIfDue();
-  for (const [name, one] of running) {
-    if (startOf(one.pid) !== one.started) {
+  for (const [name, runningPod] of running) {
+    if (readStartTime(runningPod.pid) !== runningPod.started) {
       running.delete(name);
-      if (!one.stopping) backOff(name, one.uid);
-    } else if (!one.stopping && wanted.byName.get(name)?.uid !== one.uid) stop(name, one);
+      if (!runningPod.stopping) backOff(name, runningPod.uid);
+    } else if (!runningPod.stopping && desiredPods.byName.get(name)?.uid !== runningPod.uid)
+      stop(name, runningPod);
   }
-  for (const [name, pod] of wanted.byName) {
+  for (const [name, pod] of desiredPods.byName) {
     // Do not replace a pod that is still terminating.
     if (!running.has(name) && !isBackingOff(pod.uid)) start(name, pod);
   }
@@ -134,9 +135,9 @@ function sync(): void {
 }
 
 // Resume stopping any pod that was terminating when the previous kubelet exited.
-for (const [name, one] of running) if (one.stopping) stop(name, one);
+for (const [name, runningPod] of running) if (runningPod.stopping) stop(name, runningPod);
 watch(manifests, (_event, file) => {
-  if (file !== null) noticeChange(file);
+  if (file !== null) handleManifestChange(file);
   sync();
 });
 setInterval(sync, TICK_MS);

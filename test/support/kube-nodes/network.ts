@@ -45,8 +45,9 @@ export function skipWithoutNodes(): false | string {
 /** Returns the reason why nodes cannot boot with systemd, or false if they can. */
 export function skipWithoutSystemd(): false | string {
   if (!existsSync('/usr/lib/systemd/systemd')) return 'no systemd on this machine';
-  const isOwn = existsSync('/sys/fs/cgroup/systemd') || existsSync('/sys/fs/cgroup/cgroup.controllers');
-  return isOwn ? false : 'no cgroup hierarchy for systemd';
+  const hasHierarchy =
+    existsSync('/sys/fs/cgroup/systemd') || existsSync('/sys/fs/cgroup/cgroup.controllers');
+  return hasHierarchy ? false : 'no cgroup hierarchy for systemd';
 }
 
 /** Creates a bridge with a network namespace for each node. They are removed even if this process is killed. */
@@ -54,7 +55,7 @@ export async function startNetwork(nodes: number): Promise<Network> {
   const tag = process.pid.toString(36).slice(-5);
   const [bridge, base] = [`cb${tag}`, `10.${211 + (process.pid % 40)}.${Math.floor(process.pid / 40) % 250}`];
   const namespace = (number: number) => `cn${tag}-${number}`;
-  const linkOf = (number: number) => `cv${tag}${number}`;
+  const getLinkName = (number: number) => `cv${tag}${number}`;
   const address = (number: number) => `${base}.${10 + number}`;
   const janitor = startJanitor();
   const ip = async (...args: string[]) => void (await run('ip', args));
@@ -65,7 +66,7 @@ export async function startNetwork(nodes: number): Promise<Network> {
     await ip('addr', 'add', `${base}.1/24`, 'dev', bridge);
     await ip('link', 'set', bridge, 'up');
     for (let number = 1; number <= nodes; number += 1) {
-      const [name, link] = [namespace(number), linkOf(number)];
+      const [name, link] = [namespace(number), getLinkName(number)];
       await ip('netns', 'add', name);
       janitor.defer('sh', '-c', REMOVE_NAMESPACE, name);
       await ip('link', 'add', link, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
@@ -79,8 +80,8 @@ export async function startNetwork(nodes: number): Promise<Network> {
     await dispose();
     throw error;
   }
-  const setLink: Network['setLink'] = (number, state) => ip('link', 'set', linkOf(number), state);
+  const setLink: Network['setLink'] = (number, state) => ip('link', 'set', getLinkName(number), state);
   const setIsolated: Network['setIsolated'] = (number, isIsolated) =>
-    ip('link', 'set', linkOf(number), 'type', 'bridge_slave', 'isolated', isIsolated ? 'on' : 'off');
+    ip('link', 'set', getLinkName(number), 'type', 'bridge_slave', 'isolated', isIsolated ? 'on' : 'off');
   return { gateway: `${base}.1`, address, namespace, setLink, setIsolated, [Symbol.asyncDispose]: dispose };
 }

@@ -31,7 +31,7 @@ export async function makeNodeFiles(dir: string, authorizedKey: string): Promise
     await run('ssh-keygen', ['-q', '-t', type, ...size, '-N', '', '-f', file]);
     keys.push((await readFile(`${file}.pub`, 'utf8')).split(' ').slice(0, 2).join(' '));
   }
-  await writeFile(path.join(dir, 'sshd_config'), sshdConfig(dir));
+  await writeFile(path.join(dir, 'sshd_config'), buildSshdConfig(dir));
   return keys;
 }
 
@@ -58,7 +58,7 @@ async function addUsers(etc: string): Promise<void> {
   });
 }
 
-function sshdConfig(dir: string): string {
+function buildSshdConfig(dir: string): string {
   return [
     'Port 22',
     ...['ed25519', 'ecdsa', 'rsa'].map((type) => `HostKey ${path.join(dir, `host_${type}`)}`),

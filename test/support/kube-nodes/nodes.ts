@@ -22,7 +22,7 @@ export type TestNode = {
   address: string;
   dir: string;
   /** Translates a path on the node into a path on the host. */
-  file: (onNode: string) => string;
+  file: (nodePath: string) => string;
   /** The node's host keys, each as `type base64`. */
   hostKeys: readonly string[];
   /** Kills every process on the node at once, like a power failure. `start` boots it again. */
@@ -52,9 +52,9 @@ export type NodesOptions = {
   /** Starts whatever the API servers depend on, at an address that they can reach. Its result is passed to `flags`. */
   before?: (gateway: string) => Promise<string>;
   /** Extra flags for every kube-apiserver. */
-  flags?: (given: string) => readonly string[];
+  flags?: (setupResult: string) => readonly string[];
   /** Files to create under /etc/kubernetes/pki on every node. */
-  pki?: Readonly<Record<string, string>> | ((given: string) => Readonly<Record<string, string>>);
+  pki?: Readonly<Record<string, string>> | ((setupResult: string) => Readonly<Record<string, string>>);
   graceSeconds?: number;
   /** Whether each API server listens only on its node's address, and so not on loopback. */
   bindToNode?: boolean;
@@ -79,22 +79,22 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
     flags = () => [],
     before = async () => '',
   } = options;
-  await using started = new AsyncDisposableStack();
-  const temp: TempDir = started.use(await tempDir('nodes'));
-  const network = started.use(await startNetwork(count));
+  await using startup = new AsyncDisposableStack();
+  const temp: TempDir = startup.use(await tempDir('nodes'));
+  const network = startup.use(await startNetwork(count));
   const apiServer = standIn
     ? [process.execPath, path.join(import.meta.dirname, 'api-server.ts')]
-    : await prepareRealApiServer(temp.path, network.gateway, started);
-  const shared = await makeShared(temp.path);
-  const given = await before(network.gateway);
+    : await prepareRealApiServer(temp.path, network.gateway, startup);
+  const shared = await createSharedCredentials(temp.path);
+  const setupResult = await before(network.gateway);
   const nodes: TestNode[] = [];
   for (let number = 1; number <= count; number += 1) {
     const dir = path.join(temp.path, `node-${number}`);
     const hostKeys = await makeNodeFiles(dir, shared.authorizedKey);
     const address = network.address(number);
-    const more = typeof pki === 'function' ? pki(given) : pki;
-    await copyPki(dir, shared, { name: `node-${number}`, address, more });
-    const command = [...apiServer, ...apiserverFlags(address, bindToNode), ...flags(given)];
+    const extraFiles = typeof pki === 'function' ? pki(setupResult) : pki;
+    await copyPki(dir, shared, { name: `node-${number}`, address, more: extraFiles });
+    const command = [...apiServer, ...buildApiserverFlags(address, bindToNode), ...flags(setupResult)];
     await writeManifest(path.join(dir, 'etc', 'kubernetes', 'manifests'), command, graceSeconds);
     const node = createNode({
       name: `node-${number}`,
@@ -104,13 +104,13 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
       namespace: network.namespace(number),
       init,
     });
-    started.defer(() => node.kill());
+    startup.defer(() => node.kill());
     await node.setKubeletSpeed();
     await node.start();
     nodes.push(node);
   }
-  const owned = started.move();
-  const knownHosts = nodes.flatMap((n) => n.hostKeys.map((key) => `${n.address} ${key}\n`)).join('');
+  const resources = startup.move();
+  const knownHosts = nodes.flatMap((node) => node.hostKeys.map((key) => `${node.address} ${key}\n`)).join('');
   return {
     dir: temp.path,
     nodes,
@@ -118,18 +118,18 @@ export async function startNodes(options: NodesOptions = {}): Promise<TestNodes>
     ca: shared.ca,
     sshKey: shared.sshKey,
     knownHosts,
-    [Symbol.asyncDispose]: () => owned.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
 /** Each systemd needs its own control group. These are the roots of the legacy, hybrid and unified layouts. */
 const CGROUPS = '/sys/fs/cgroup/systemd /sys/fs/cgroup/unified /sys/fs/cgroup';
-const rootsOf = (controllers: readonly string[]) =>
+const formatCgroupRoots = (controllers: readonly string[]) =>
   [CGROUPS, ...controllers.map((name) => `/sys/fs/cgroup/${name}`)].join(' ');
 /** @param controllers more hierarchies to have a group in, if this machine has cgroup v1 */
 export const inOwnCgroup = (
   controllers: readonly string[] = [],
-): string => `for root in ${rootsOf(controllers)}; do
+): string => `for root in ${formatCgroupRoots(controllers)}; do
   [ -e $root/cgroup.procs ] || continue
   mkdir -p $root/$0 && echo $$ >$root/$0/cgroup.procs
 done
@@ -137,7 +137,7 @@ exec "$@"`;
 /** Removes the control group that `inOwnCgroup` created. Its killed processes may take a moment to exit. */
 export const removeCgroup = (
   controllers: readonly string[] = [],
-): string => `for root in ${rootsOf(controllers)}; do
+): string => `for root in ${formatCgroupRoots(controllers)}; do
   tries=0
   while [ -d $root/$0 ] && [ $tries -lt 50 ]; do
     find $root/$0 -depth -type d -exec rmdir {} + 2>/dev/null
@@ -145,7 +145,7 @@ export const removeCgroup = (
   done
 done`;
 
-type Place = {
+type NodeSpec = {
   name: string;
   address: string;
   dir: string;
@@ -154,7 +154,7 @@ type Place = {
   init: 'plain' | 'systemd';
 };
 
-function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Place): TestNode {
+function createNode({ name, address, dir, hostKeys, namespace, init: kind }: NodeSpec): TestNode {
   let init: Child | undefined;
   const script = path.join(import.meta.dirname, 'node-init.sh');
   const kubelet = path.join(import.meta.dirname, 'kubelet.ts');
@@ -163,30 +163,30 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Pla
     address,
     dir,
     hostKeys,
-    file: (onNode) => path.join(dir, onNode),
+    file: (nodePath) => path.join(dir, nodePath),
     async start() {
-      const own = ['--uts', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc'];
+      const unshareFlags = ['--uts', '--mount', '--pid', '--fork', '--kill-child=KILL', '--mount-proc'];
       const boot = ['/bin/sh', script, dir, name, process.execPath, kubelet, kind];
-      const inside = ['ip', 'netns', 'exec', namespace, 'unshare', ...own];
+      const namespaceArgs = ['ip', 'netns', 'exec', namespace, 'unshare', ...unshareFlags];
       const logFile = path.join(dir, 'init.log');
       const args =
         kind === 'plain'
-          ? [...inside, ...boot]
-          : ['-c', inOwnCgroup(), namespace, ...inside, '--cgroup', ...boot];
+          ? [...namespaceArgs, ...boot]
+          : ['-c', inOwnCgroup(), namespace, ...namespaceArgs, '--cgroup', ...boot];
       const command = kind === 'plain' ? (args.shift() as string) : '/bin/sh';
       init = await startChild({ command, args, logFile });
     },
     async kill() {
-      const first =
-        init === undefined || init.exit !== undefined ? '' : await firstProcess(init).catch(() => '');
+      const initPid =
+        init === undefined || init.exit !== undefined ? '' : await readInitPid(init).catch(() => '');
       init?.signal('SIGKILL');
       await init?.exited;
-      await waitFor('everything on the node to end', () => !isAlive(first), { limitMs: 60_000 });
+      await waitFor('everything on the node to end', () => !isAlive(initPid), { limitMs: 60_000 });
       if (kind === 'systemd') await run('/bin/sh', ['-c', removeCgroup(), namespace]);
     },
     async exec(...command) {
       if (init === undefined) throw new Error(`${name} is not started`);
-      const { stdout } = await run('nsenter', ['-t', await firstProcess(init), '-a', ...command]);
+      const { stdout } = await run('nsenter', ['-t', await readInitPid(init), '-a', ...command]);
       return stdout;
     },
     async crashUnder(ca) {
@@ -203,7 +203,7 @@ function createNode({ name, address, dir, hostKeys, namespace, init: kind }: Pla
 }
 
 /** Returns the host pid of a node's init process, which exits after every other process on the node. */
-async function firstProcess({ pid }: Child): Promise<string> {
+async function readInitPid({ pid }: Child): Promise<string> {
   return (await readFile(`/proc/${pid}/task/${pid}/children`, 'utf8')).trim();
 }
 
@@ -215,10 +215,10 @@ function isAlive(pid: string): boolean {
   }
 }
 
-type Shared = Awaited<ReturnType<typeof makeShared>>;
+type SharedCredentials = Awaited<ReturnType<typeof createSharedCredentials>>;
 
 /** Creates what all nodes share: the CA, the service account keys, the tokens and the SSH key. */
-async function makeShared(dir: string) {
+async function createSharedCredentials(dir: string) {
   const authority = await makeAuthority(dir, 'cluster');
   const { privateKey, publicKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   const sshFile = path.join(dir, 'ssh');
@@ -235,7 +235,7 @@ async function makeShared(dir: string) {
 
 async function copyPki(
   dir: string,
-  shared: Shared,
+  shared: SharedCredentials,
   { name, address, more }: { name: string; address: string; more: Readonly<Record<string, string>> },
 ): Promise<void> {
   const pki = path.join(dir, 'etc', 'kubernetes', 'pki');
@@ -271,7 +271,7 @@ async function writeManifest(
   await rename(draft, path.join(folder, 'kube-apiserver.yaml'));
 }
 
-function apiserverFlags(address: string, bindToNode: boolean): string[] {
+function buildApiserverFlags(address: string, bindToNode: boolean): string[] {
   const pki = '/etc/kubernetes/pki';
   return [
     `--bind-address=${bindToNode ? address : '0.0.0.0'}`,
@@ -302,12 +302,12 @@ async function prepareRealApiServer(
   const { etcd, apiserver } = await findKube();
   // The address belongs to this test's network, so the default ports are free.
   const url = `http://${host}:2379`;
-  const args = etcdFlags(path.join(dir, 'etcd'), url, host);
+  const args = buildEtcdFlags(path.join(dir, 'etcd'), url, host);
   owner.use(await startChild({ command: etcd, args, logFile: path.join(dir, 'etcd.log') }));
   return [apiserver, `--etcd-servers=${url}`];
 }
 
-function etcdFlags(dataDir: string, client: string, host: string): string[] {
+function buildEtcdFlags(dataDir: string, client: string, host: string): string[] {
   const peer = `http://${host}:2380`;
   return [
     '--name=test',

@@ -33,9 +33,9 @@ export class WantedPods {
   }
 
   /** A file that was just written wins until the next scan. */
-  written(found: StaticPod): void {
-    this.byName.set(found.pod.metadata.name, found);
-    this.#nameByFile.set(found.file, found.pod.metadata.name);
+  written(staticPod: StaticPod): void {
+    this.byName.set(staticPod.pod.metadata.name, staticPod);
+    this.#nameByFile.set(staticPod.file, staticPod.pod.metadata.name);
   }
 
   /** Removing a file removes its pod until the next scan, even if another file defines it too. */

@@ -10,7 +10,7 @@ import { type ApiServerSetup, runKubeadm } from './kubeadm.ts';
 import { addPodBridge, bootNode, type KubeadmNode, prepareSite, skipWithoutCgroups } from './node.ts';
 import { installPrograms } from './programs.ts';
 
-const LIMIT = { limitMs: 300_000, everyMs: 1000 };
+const WAIT_OPTIONS = { limitMs: 300_000, everyMs: 1000 };
 
 export type KubeadmCluster = AsyncDisposable & {
   nodes: readonly [KubeadmNode, ...KubeadmNode[]];
@@ -44,52 +44,56 @@ export async function startKubeadm(
   count: number,
   setup: ApiServerSetup,
 ): Promise<KubeadmCluster> {
-  await using started = new AsyncDisposableStack();
-  const dir = started.use(await tempDir('kubeadm')).path;
-  const site = await prepareSite(dir, await installPrograms(), `${dir}/images`);
-  await buildImages(site.images, site.programs);
+  await using startup = new AsyncDisposableStack();
+  const dir = startup.use(await tempDir('kubeadm')).path;
+  const assets = await prepareSite(dir, await installPrograms(), `${dir}/images`);
+  await buildImages(assets.images, assets.programs);
   const boot = async (number: number) =>
-    started.use(await bootNode(site, await addPodBridge(network, number)));
+    startup.use(await bootNode(assets, await addPodBridge(network, number)));
   const first = await boot(1);
   const nodes: [KubeadmNode, ...KubeadmNode[]] = [first];
   while (nodes.length < count) nodes.push(await boot(nodes.length + 1));
   const endpoint = network.gateway;
   const apiServers = nodes.map(({ address }) => ({ host: address, port: 6443 }));
-  started.use(await startBalancer(apiServers, { host: endpoint, port: 443 }));
+  startup.use(await startBalancer(apiServers, { host: endpoint, port: 443 }));
   // The `kubernetes` Service gets the load balancer's address, so pods reach the API without kube-proxy.
   const services = endpoint.replace(/\d+$/u, '0/28');
   for (const node of nodes)
     await runKubeadm(node, { ...setup, first, endpoint: `${endpoint}:443`, services });
   const [url, caFile] = [`https://${endpoint}`, first.file('/etc/kubernetes/pki/ca.crt')];
-  const callAt =
+  const createCaller =
     (server: string): Kube['call'] =>
-    (method, where, how = {}) =>
-      sendToKube(server + where, caFile, method, how);
-  const callOn = ({ address }: KubeadmNode) => callAt(`https://${address}:6443`);
-  for (const node of nodes) await untilRegistered(node, callOn(node));
+    (method, route, options = {}) =>
+      sendToKube(server + route, caFile, method, options);
+  const callOn = ({ address }: KubeadmNode) => createCaller(`https://${address}:6443`);
+  for (const node of nodes) await waitUntilRegistered(node, callOn(node));
   const shell = await kubectlFor({ url, ca: await readFile(caFile, 'utf8'), dir });
   await shell('kubectl label nodes --all node-role.kubernetes.io/control-plane=');
   const [sshKey, knownHosts] = [
-    await readFile(site.key, 'utf8'),
-    await readFile(site.knownHostsFile, 'utf8'),
+    await readFile(assets.key, 'utf8'),
+    await readFile(assets.knownHostsFile, 'utf8'),
   ];
-  const kept = started.move();
+  const resources = startup.move();
   return {
     nodes,
-    call: callAt(url),
+    call: createCaller(url),
     callOn,
     shell,
     sshKey,
     knownHosts,
-    [Symbol.asyncDispose]: () => kept.disposeAsync(),
+    [Symbol.asyncDispose]: () => resources.disposeAsync(),
   };
 }
 
 /** @throws Error with the end of the kubelet's log */
-async function untilRegistered(node: KubeadmNode, call: Kube['call']): Promise<void> {
+async function waitUntilRegistered(node: KubeadmNode, call: Kube['call']): Promise<void> {
   try {
-    for (const where of ['/readyz', `/api/v1/nodes/${node.name}`])
-      await waitFor(`${where} on ${node.name}`, async () => (await call('GET', where)).status === 200, LIMIT);
+    for (const route of ['/readyz', `/api/v1/nodes/${node.name}`])
+      await waitFor(
+        `${route} on ${node.name}`,
+        async () => (await call('GET', route)).status === 200,
+        WAIT_OPTIONS,
+      );
   } catch (cause) {
     throw new Error(`${node.name} did not start: ${await node.sh('journalctl -n 30 -u kubelet')}`, { cause });
   }

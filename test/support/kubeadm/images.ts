@@ -29,7 +29,7 @@ done
 exec -a kube-apiserver /usr/libexec/kube-apiserver "$@"`;
 
 /** Node.js's libraries include the loader, which conda-forge's builds need although ldd calls them static. */
-const LAYERS = `mkdir -p base/usr/bin base/usr/sbin base/usr/lib base/usr/lib64
+const LAYERS_SCRIPT = `mkdir -p base/usr/bin base/usr/sbin base/usr/lib base/usr/lib64
 for dir in bin sbin lib lib64; do ln -s usr/$dir base/$dir; done
 cp "$DEBIAN/bin/busybox" base/usr/bin
 for name in $(base/usr/bin/busybox --list); do [ $name = busybox ] || ln -s busybox base/usr/bin/$name; done
@@ -44,7 +44,7 @@ chmod +x servers/usr/local/bin/kube-apiserver`;
 /** Writes the layers of the control plane's image into `cwd`. The lowest one, `base`, has BusyBox and the C library. */
 export async function prepareControlPlane(cwd: string, { debian, servers }: Programs): Promise<OciImage> {
   const env = { ...process.env, DEBIAN: debian, SERVERS: servers, NODE: process.execPath, API_SERVER };
-  await runCommand('sh', ['-ec', LAYERS], { cwd, env });
+  await runCommand('sh', ['-ec', LAYERS_SCRIPT], { cwd, env });
   return {
     names: COMPONENTS.map((name) => `${REPOSITORY}/${name}:${VERSION}`),
     layers: [path.join(cwd, 'base'), path.join(cwd, 'servers')],

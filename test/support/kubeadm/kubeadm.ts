@@ -54,7 +54,7 @@ const ETCD_PATCH = {
 export async function runKubeadm(node: KubeadmNode, plane: ControlPlane): Promise<void> {
   const isFirst = node === plane.first;
   const files = {
-    '/etc/kubeadm/config.yaml': configFor(node, plane),
+    '/etc/kubeadm/config.yaml': buildKubeadmConfig(node, plane),
     '/etc/kubeadm/patches/etcd.json': JSON.stringify(ETCD_PATCH),
     [`${PKI}/tokens.csv`]: 'admin-token,admin,admin-uid,"system:masters"\n',
     ...Object.fromEntries(Object.entries(plane.pki).map(([name, text]) => [`${PKI}/${name}`, text])),
@@ -73,7 +73,7 @@ export async function runKubeadm(node: KubeadmNode, plane: ControlPlane): Promis
     await node.sh(`kubeadm init phase ${phase} --config /etc/kubeadm/config.yaml`);
 }
 
-function configFor({ name, address }: KubeadmNode, plane: ControlPlane): string {
+function buildKubeadmConfig({ name, address }: KubeadmNode, plane: ControlPlane): string {
   const { first, endpoint, services, flags, controllerFlags = {} } = plane;
   const apiVersion = 'kubeadm.k8s.io/v1beta4';
   const withArgs = (args: Record<string, string>) => ({

@@ -14,7 +14,7 @@ export type KubeadmNode = AsyncDisposable & {
   name: string;
   address: string;
   /** Translates a path on the node into a path on this machine. */
-  file(onNode: string): string;
+  file(nodePath: string): string;
   /** Runs a command as root over SSH, and returns its output. */
   sh(command: string): Promise<string>;
 };
@@ -29,7 +29,7 @@ export type Site = {
   knownHostsFile: string;
 };
 
-type NodePlace = {
+type NodeSpec = {
   name: string;
   address: string;
   /** The network namespace, which must already have the address. */
@@ -51,7 +51,7 @@ export async function prepareSite(dir: string, programs: Programs, images: strin
 /** Returns the `sh` of a running node. */
 export function shellOn(
   { key, knownHostsFile }: Site,
-  { namespace, address }: Pick<NodePlace, 'namespace' | 'address'>,
+  { namespace, address }: Pick<NodeSpec, 'namespace' | 'address'>,
 ): KubeadmNode['sh'] {
   const options = ['-F', 'none', '-i', key, '-oIdentityAgent=none', `-oUserKnownHostsFile=${knownHostsFile}`];
   return (command) => runCommand('ip', ['netns', 'exec', namespace, 'ssh', ...options, address, command]);
@@ -64,37 +64,37 @@ export function skipWithoutCgroups(): false | string {
 }
 
 /** Boots a simulated host with containerd and the images. Its kubelet is not started yet. */
-export async function bootNode(site: Site, place: NodePlace): Promise<KubeadmNode> {
-  const { programs, key } = site;
-  const { name, address, namespace, plugin } = place;
-  const root = path.join(site.dir, name);
+export async function bootNode(assets: Site, spec: NodeSpec): Promise<KubeadmNode> {
+  const { programs, key } = assets;
+  const { name, address, namespace, plugin } = spec;
+  const root = path.join(assets.dir, name);
   const logFile = `${root}.log`;
   const mounts = [
     [programs.debian, '/opt/debian'],
-    [site.images, '/opt/images'],
+    [assets.images, '/opt/images'],
     [import.meta.dirname, '/opt/setup'],
     [programs.node, '/opt/kubernetes'],
-    ...(place.mounts ?? []),
+    ...(spec.mounts ?? []),
   ].flat();
   const boot = ['sh', path.join(import.meta.dirname, '../host-init.sh'), root, programs.node, key, ...mounts];
   const isolated = ['ip', 'netns', 'exec', namespace, 'unshare', ...NAMESPACES, ...boot];
   const args = [path.join(import.meta.dirname, 'in-cgroups.sh'), namespace, ...isolated];
-  await using started = new AsyncDisposableStack();
+  await using startup = new AsyncDisposableStack();
   const init = await startChild({ command: 'sh', args, logFile });
-  started.defer(async () => void (await init.stop(120_000)));
-  const sh = shellOn(site, place);
+  startup.defer(async () => void (await init.stop(120_000)));
+  const sh = shellOn(assets, spec);
   const limit = { limitMs: 120_000, everyMs: 250 };
   await waitFor(`sshd of ${name}`, async () => init.exit ?? (await sh('echo up')), limit);
   if (init.exit) throw new Error(`${name} did not boot: ${await readFile(logFile, 'utf8')}`);
   const pause = `${REPOSITORY}/pause:${VERSION}`;
   await sh(`sh /opt/setup/node-setup.sh ${name} ${address} '${JSON.stringify(plugin)}' ${pause}`);
-  const kept = started.move();
-  const file = (onNode: string) => path.join(root, onNode);
-  return { name, address, file, sh, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  const resources = startup.move();
+  const file = (nodePath: string) => path.join(root, nodePath);
+  return { name, address, file, sh, [Symbol.asyncDispose]: () => resources.disposeAsync() };
 }
 
 /** Lets pods join the nodes' own network, so that they need no routes, forwarding or firewall rules. */
-export async function addPodBridge(network: Network, number: number): Promise<NodePlace> {
+export async function addPodBridge(network: Network, number: number): Promise<NodeSpec> {
   const [address, namespace] = [network.address(number), network.namespace(number)];
   const steps = [
     // Without a fixed address, a bridge's MAC address changes as pods come and go.

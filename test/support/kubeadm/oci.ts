@@ -14,7 +14,7 @@ export type OciImage = {
 
 type Descriptor = { mediaType: string; digest: string; size: number };
 
-const TYPE = 'application/vnd.oci.image';
+const MEDIA_TYPE_PREFIX = 'application/vnd.oci.image';
 
 /** Writes the images into a new folder. They share any layers that they have in common. */
 export async function writeLayout(dir: string, images: readonly OciImage[]): Promise<void> {
@@ -26,13 +26,17 @@ export async function writeLayout(dir: string, images: readonly OciImage[]): Pro
   const manifests: object[] = [];
   for (const image of images) {
     const layers = image.layers.flatMap((folder) => packed.get(folder) ?? []);
-    const config = await writeJson(blobs, `${TYPE}.config.v1+json`, {
+    const config = await writeJson(blobs, `${MEDIA_TYPE_PREFIX}.config.v1+json`, {
       os: 'linux',
       architecture: process.arch === 'x64' ? 'amd64' : process.arch,
       config: { Env: ['PATH=/usr/local/bin:/usr/bin'], ...image.config },
       rootfs: { type: 'layers', diff_ids: layers.map(({ digest }) => digest) },
     });
-    const manifest = await writeJson(blobs, `${TYPE}.manifest.v1+json`, { schemaVersion: 2, config, layers });
+    const manifest = await writeJson(blobs, `${MEDIA_TYPE_PREFIX}.manifest.v1+json`, {
+      schemaVersion: 2,
+      config,
+      layers,
+    });
     for (const name of image.names)
       manifests.push({ ...manifest, annotations: { 'io.containerd.image.name': name } });
   }
@@ -46,7 +50,7 @@ async function packLayer(blobs: string, folder: string): Promise<Descriptor> {
   const sum = (await runCommand('openssl', ['sha256', '-r', draft])).slice(0, 64);
   const { size } = await stat(draft);
   await rename(draft, path.join(blobs, sum));
-  return { mediaType: `${TYPE}.layer.v1.tar`, digest: `sha256:${sum}`, size };
+  return { mediaType: `${MEDIA_TYPE_PREFIX}.layer.v1.tar`, digest: `sha256:${sum}`, size };
 }
 
 async function writeJson(blobs: string, mediaType: string, value: object): Promise<Descriptor> {

@@ -17,8 +17,8 @@ export const audit: Step<Installation> = {
       const hasArrived = async () => (await readFile(path.join(dir, file), 'utf8')).includes(LAST_RECORD);
       await shell.until(`the record in ${file}`, hasArrived);
     }
-    const found = await shell.run('colonnade audit find --verb reveal', 'revealed tls_key_passphrase');
-    const id = capture(found, / ([0-9a-f-]{36}) /u);
+    const output = await shell.run('colonnade audit find --verb reveal', 'revealed tls_key_passphrase');
+    const id = capture(output, / ([0-9a-f-]{36}) /u);
 
     narrator.say('The webhook received this record, in the format that Kubernetes uses.');
     await shell.run(`grep ${id} ${WEBHOOK} | tail -n 1 | tee record.json`, LAST_RECORD);

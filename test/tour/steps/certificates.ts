@@ -6,7 +6,7 @@ import type { Installation } from '../installation.ts';
 import { MissingProgram, type Step } from '../run-steps.ts';
 
 const NAMESPACES = ['shop', 'billing'];
-const STORE = `kubectl -n dapp-ingress create secret generic ingress-tls --type kubernetes.io/tls \\
+const STORE_SECRET_COMMAND = `kubectl -n dapp-ingress create secret generic ingress-tls --type kubernetes.io/tls \\
     --from-file tls.crt --from-file tls.key --from-file ca.crt \\
     --dry-run=client -o yaml | kubectl apply -f -`;
 const INGRESS_TLS = '/apis/tls.dropapp.ru/v1alpha1/ingresstlses/common-tls';
@@ -25,7 +25,7 @@ export const certificates: Step<Installation> = {
     /** @returns the new certificate's serial number, once tls-rotator reports that it is everywhere */
     const issue = async (): Promise<string> => {
       await shell.run('./issue-certificate.sh');
-      await shell.run(STORE);
+      await shell.run(STORE_SECRET_COMMAND);
       const { serialNumber, fingerprint256 } = new X509Certificate(await readFile(path.join(dir, 'tls.crt')));
       await shell.until('tls-rotator to copy the certificate', async () => {
         const { conditions, source } = await readStatus();

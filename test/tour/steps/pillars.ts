@@ -8,8 +8,8 @@ export const pillars: Step<Installation> = {
     narrator.say(
       "A Salt master asks for a minion's pillar over Redis, and pillar-merger combines its values and decrypts its secrets. ask-pillar plays the master here; the tutorial connects a real one.",
     );
-    const own = ['"password":"sample-shop-db-password"', '"port":2222'];
-    await shell.run('ask-pillar shop-1.example', ...own);
+    const minionValues = ['"password":"sample-shop-db-password"', '"port":2222'];
+    await shell.run('ask-pillar shop-1.example', ...minionValues);
 
     narrator.say('A task gives some minions extra values for one job, such as the version to deploy.');
     await shell.run("colonnade template create deploy --name 'Deploy a version' --schema deploy.schema.json");
@@ -18,6 +18,10 @@ export const pillars: Step<Installation> = {
     );
     const id = capture(created, /\b([0-9a-f]{12}-[0-9a-f]{20})\b/u);
     await shell.run(`colonnade task state ${id} running`);
-    await shell.run(`ask-pillar shop-1.example --pillarenv auto,task:${id}`, /^version +"v1\.4"$/mu, ...own);
+    await shell.run(
+      `ask-pillar shop-1.example --pillarenv auto,task:${id}`,
+      /^version +"v1\.4"$/mu,
+      ...minionValues,
+    );
   },
 };
